@@ -172,7 +172,10 @@ events.addEventListener('signed-out', (event) => sessionEnded(/** @type {CustomE
 otherTabs.addEventListener('message', () => untilAnswered(followOtherTab));
 events.addEventListener('job', (event) => showJob(/** @type {CustomEvent} */ (event).detail));
 // A dialog that made the request closes first.
-events.addEventListener('warning', (event) => setTimeout(() => toast(said(/** @type {CustomEvent} */ (event).detail), 'warn')));
+events.addEventListener('warning', (event) => {
+  const { words, coded } = /** @type {CustomEvent} */ (event).detail;
+  setTimeout(() => toast(said(words, coded), 'warn'));
+});
 await startBrand();
 addEventListener('hashchange', addressChanged);
 addEventListener('beforeunload', (event) => { if (hasUnsaved()) event.preventDefault(); });

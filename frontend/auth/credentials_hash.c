@@ -278,18 +278,18 @@ enum err hash_parse(struct slice text, const char *scheme, struct password_hash 
     return e;
 }
 
-const char *hash_problem(enum err e)
+const struct phrase *hash_problem(enum err e)
 {
     if (e == ERR_NOTFOUND) {
-        return "does not name its scheme";
+        return PHRASE("hash.no_scheme", "does not name its scheme");
     }
     if (e == ERR_UNSUPPORTED) {
-        return "uses a scheme that is not supported";
+        return PHRASE("hash.unsupported", "uses a scheme that is not supported");
     }
     if (e == ERR_LIMIT) {
-        return "needs more time or memory than a login may use";
+        return PHRASE("hash.costly", "needs more time or memory than a login may use");
     }
-    return "is truncated or malformed";
+    return PHRASE("hash.malformed", "is truncated or malformed");
 }
 
 /* Of the methods of crypt(3) only DES has too short a salt, and only it has no "$". */

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "proto/base/buf.h"
+#include "proto/base/phrase.h"
 
 #define HASH_TEXT_BYTES_MAX 512 /* of a hash as it is stored, with its prefix and a NUL */
 #define HASH_CLEAR_BYTES_MAX 1024
@@ -39,7 +40,7 @@ struct password_hash {
  * ERR_LIMIT: checking a password would take too long or too much memory; scheme and weak are set. */
 MUST_CHECK enum err hash_parse(struct slice text, const char *scheme, struct password_hash *out);
 /* What such an error says of the text, as the rest of a sentence: "is cut or garbled". */
-const char *hash_problem(enum err e);
+const struct phrase *hash_problem(enum err e);
 /* Whether hash_parse takes this name: "SSHA256", "plain-md5.hex". */
 bool hash_scheme_known(const char *scheme);
 /* Whether it is a clear password, or a hash against which a guess needs no salt. */

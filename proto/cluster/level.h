@@ -165,3 +165,4 @@
 #define LEVEL_SUSPENSIONS 12  /* A mailbox's forward, scripts and shares can be suspended until they are confirmed. */
 #define LEVEL_ENDED_GRANTS 12 /* Memberships and rights to send end with their address, and a restore returns them. */
 #define LEVEL_OUTGOING_POLICY 12 /* Holds and restrictions apply to every path by which a user's mail leaves. */
+#define LEVEL_PHRASES 12         /* The reasons for holds, refusals and failed webhooks are stored with their codes. */

@@ -24,9 +24,9 @@ enum {
     LABELS_SMTP = LABELS_HOSTED | ALLOW_U_LABEL_LENGTH,
 };
 
-static const char missing[] = "the domain is missing";
-static const char empty_label[] = "a part of the domain is empty";
-static const char too_long[] = "the domain is too long: DNS allows 253 characters";
+static const struct phrase *const missing = PHRASE("domain.missing", "the domain is missing");
+static const struct phrase *const empty_label = PHRASE("domain.empty_part", "a part of the domain is empty");
+static const struct phrase *const too_long = PHRASE("domain.long", "the domain is too long: DNS allows 253 characters");
 
 /* --- labels --- */
 
@@ -42,7 +42,7 @@ static size_t character_bytes(struct slice text, unsigned allow)
 }
 
 /* Reads the label at the start of the text, as far as its characters go. Returns what is wrong with that much. */
-static const char *label_scan(struct slice text, unsigned allow, size_t *out_bytes)
+static const struct phrase *label_scan(struct slice text, unsigned allow, size_t *out_bytes)
 {
     size_t at = 0;
     size_t characters = 0;
@@ -54,20 +54,22 @@ static const char *label_scan(struct slice text, unsigned allow, size_t *out_byt
         return empty_label;
     }
     if (characters > DOMAIN_LABEL_BYTES_MAX || (at > DOMAIN_LABEL_BYTES_MAX && (allow & ALLOW_U_LABEL_LENGTH) == 0)) {
-        return "a part of the domain is too long: DNS allows 63 characters between two dots";
+        return PHRASE("domain.long_part",
+                      "a part of the domain is too long: DNS allows 63 characters between two dots");
     }
     if ((allow & ALLOW_OUTER_HYPHENS) == 0 && (text.p[0] == '-' || text.p[at - 1] == '-')) {
-        return "a part of a domain must not begin or end with a dash";
+        return PHRASE("domain.dash", "a part of a domain must not begin or end with a dash");
     }
     return NULL;
 }
 
-static const char *labels_problem(struct slice name, unsigned allow, size_t bytes_max)
+static const struct phrase *labels_problem(struct slice name, unsigned allow, size_t bytes_max)
 {
     for (size_t at = 0, n = 0; at <= name.n; at += n + 1) {
-        const char *problem = label_scan(slice_sub(name, at, name.n), allow, &n);
+        const struct phrase *problem = label_scan(slice_sub(name, at, name.n), allow, &n);
         if (at + n < name.n && name.p[at + n] != '.') {
-            return "a domain must contain only letters, digits, dashes and dots, as in example.org";
+            return PHRASE("domain.letters",
+                          "a domain must contain only letters, digits, dashes and dots, as in example.org");
         }
         if (problem != NULL) {
             return problem;
@@ -120,15 +122,15 @@ size_t domain_name_scan(struct slice text)
 
 /* --- the degrees --- */
 
-static const char *host_label_problem(struct slice name)
+static const struct phrase *host_label_problem(struct slice name)
 {
     if (slice_find(name, '.') < name.n) {
-        return "the name must be a single DNS label, without a dot";
+        return PHRASE("domain.single_label", "the name must be a single DNS label, without a dot");
     }
     return labels_problem(name, 0, DOMAIN_LABEL_BYTES_MAX);
 }
 
-static const char *host_problem(struct slice name)
+static const struct phrase *host_problem(struct slice name)
 {
     uint64_t number;
     struct slice last = name;
@@ -136,65 +138,67 @@ static const char *host_problem(struct slice name)
         (void)piece_cut(&last, '.');
     }
     if (last.n == name.n || slice_u64(last, &number) == OK) {
-        return "a host name must contain a dot and must not end in a number";
+        return PHRASE("domain.bad_host", "a host name must contain a dot and must not end in a number");
     }
     return labels_problem(name, 0, DOMAIN_DNS_BYTES_MAX);
 }
 
-static const char *smtp_or_literal_problem(struct slice name)
+static const struct phrase *smtp_or_literal_problem(struct slice name)
 {
     if (name.p[0] != '[') {
         return labels_problem(name, LABELS_SMTP, DOMAIN_BYTES_MAX);
     }
     if (literal_scan(name) != name.n) {
-        return "an IP address must be written as [192.0.2.1] or [IPv6:2001:db8::1]";
+        return PHRASE("domain.bad_literal", "an IP address must be written as [192.0.2.1] or [IPv6:2001:db8::1]");
     }
     return NULL;
 }
 
-static const char *stored_problem(struct slice name)
+static const struct phrase *stored_problem(struct slice name)
 {
     if (slice_find(name, '@') < name.n) {
-        return "a domain must not contain @";
+        return PHRASE("domain.at", "a domain must not contain @");
     }
     if (slice_find(name, '*') < name.n) {
-        return "wildcards are not supported: add each subdomain separately, and use `alias add @DOMAIN TARGET` for all "
-               "addresses of one domain";
+        return PHRASE(
+            "domain.wildcard",
+            "wildcards are not supported: add each subdomain separately, and use `alias add @DOMAIN TARGET` for all "
+            "addresses of one domain");
     }
     if (name.p[name.n - 1] == '.') {
-        return "write the domain without the dot at its end";
+        return PHRASE("domain.last_dot", "write the domain without the dot at its end");
     }
     if (name.p[0] == '.' || memmem(name.p, name.n, "..", 2) != NULL) {
         return empty_label;
     }
     if (slice_find(name, ' ') < name.n || slice_find(name, '\t') < name.n) {
-        return "a domain must not contain spaces";
+        return PHRASE("domain.spaces", "a domain must not contain spaces");
     }
     if (name.p[0] == '-') {
-        return "a domain must not begin with a dash";
+        return PHRASE("domain.leading_dash", "a domain must not begin with a dash");
     }
     return NULL;
 }
 
 /* IDNA maps before it encodes, also to what no name may have: a full-width slash becomes "/". So its result counts.
  * Without memory the name is checked as it is written: a good one must not be refused for that. */
-static const char *remote_problem(struct slice name)
+static const struct phrase *remote_problem(struct slice name)
 {
     SCOPED_ARENA(scratch, SCRATCH_BYTES);
     if (!idn_is_international(name)) {
         return smtp_or_literal_problem(name);
     }
     if (idn_to_ascii(&scratch, name, &name) == ERR_INVAL) {
-        return "the domain cannot be converted to its ASCII form for DNS (IDNA 2008)";
+        return PHRASE("domain.idna", "the domain cannot be converted to its ASCII form for DNS (IDNA 2008)");
     }
     return labels_problem(name, LABELS_SMTP, DOMAIN_BYTES_MAX);
 }
 
 /* It is stored with A-labels. A name that has none is stored case-folded, and mail reaches it in that spelling. */
-static const char *hosted_problem(struct slice name)
+static const struct phrase *hosted_problem(struct slice name)
 {
     SCOPED_ARENA(scratch, SCRATCH_BYTES);
-    const char *problem = stored_problem(name);
+    const struct phrase *problem = stored_problem(name);
     if (problem != NULL) {
         return problem;
     }
@@ -203,12 +207,12 @@ static const char *hosted_problem(struct slice name)
     }
     if (idn_is_international(name) && idn_to_ascii(&scratch, name, &name) == ERR_INVAL &&
         normal_casefold(&scratch, name, &name) == ERR_INVAL) {
-        return "the domain is not UTF-8";
+        return PHRASE("domain.not_utf8", "the domain is not UTF-8");
     }
     return labels_problem(name, LABELS_HOSTED, DOMAIN_DNS_BYTES_MAX);
 }
 
-const char *domain_name_problem(struct slice name, enum domain_syntax syntax)
+const struct phrase *domain_name_problem(struct slice name, enum domain_syntax syntax)
 {
     if (name.n == 0) {
         return missing;

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "proto/base/arena.h"
+#include "proto/base/phrase.h"
 #include "proto/base/slice.h"
 
 #define DOMAIN_BYTES_MAX 255     /* RFC 5321, 4.5.3.1.2 */
@@ -31,7 +32,7 @@ enum domain_syntax {
 };
 
 /* What is wrong with the name, as a sentence for whoever typed it. NULL: nothing. */
-const char *domain_name_problem(struct slice name, enum domain_syntax syntax);
+const struct phrase *domain_name_problem(struct slice name, enum domain_syntax syntax);
 bool domain_name_valid(struct slice name, enum domain_syntax syntax);
 
 /* The name in lower case and with A-labels (idn.h), if that form has the syntax. ERR_INVAL, ERR_NOMEM. */

@@ -152,78 +152,81 @@ static enum err local_write(struct slice local, enum mail_quoting quoting, struc
 
 /* --- checking --- */
 
-static const char *plain_problem(struct mail_address a)
+static const struct phrase *plain_problem(struct mail_address a)
 {
     struct slice ascii = a.domain;
     SCOPED_ARENA(scratch, SCRATCH_BYTES);
     if (!mail_local_is_dot_string(a.local) || !utf8_is_ascii(a.local) || a.local.n > MAIL_LOCAL_RFC_BYTES_MAX) {
-        return "the part before the @ must be up to 64 ASCII characters that need no quotes";
+        return PHRASE("address.ascii", "the part before the @ must be up to 64 ASCII characters that need no quotes");
     }
     if (domain_name_parse(&scratch, a.domain, DOMAIN_DNS, &ascii) == ERR_INVAL || slice_find(ascii, '.') == ascii.n) {
-        return "the part after the @ must be an internet domain";
+        return PHRASE("address.no_internet", "the part after the @ must be an internet domain");
     }
     return domain_name_problem(ascii, DOMAIN_SMTP);
 }
 
-static const char *remote_address_problem(struct mail_address a)
+static const struct phrase *remote_address_problem(struct mail_address a)
 {
     SCOPED_BUF(unquoted, MAIL_LOCAL_BYTES_MAX);
     if (mail_local_scan(a.local) != a.local.n) {
-        return "the part before the @ must be quoted if it contains a space, a bracket or a separator";
+        return PHRASE("address.separator",
+                      "the part before the @ must be quoted if it contains a space, a bracket or a separator");
     }
     if (a.local.n > MAIL_LOCAL_BYTES_MAX && mail_local_unquote(a.local, &unquoted) == ERR_LIMIT) {
-        return "the part before the @ is too long";
+        return PHRASE("address.long", "the part before the @ is too long");
     }
     return domain_name_problem(a.domain, DOMAIN_REMOTE);
 }
 
-static const char *stored_address_problem(struct mail_address a)
+static const struct phrase *stored_address_problem(struct mail_address a)
 {
     if (mail_address_has_at(a.local)) {
-        return "an address must contain exactly one @";
+        return PHRASE("address.one_at", "an address must contain exactly one @");
     }
     if (slice_eq_str(a.local, "*")) {
-        return "to match all addresses of a domain, use `alias add @DOMAIN TARGET`, without the *";
+        return PHRASE("address.star",
+                      "to match all addresses of a domain, use `alias add @DOMAIN TARGET`, without the *");
     }
     return domain_name_problem(a.domain, DOMAIN_STORED);
 }
 
 /* The directory folds the local part, and a RCPT is looked up without its quotes. */
-static const char *hosted_address_problem(struct mail_address a)
+static const struct phrase *hosted_address_problem(struct mail_address a)
 {
     struct slice folded = a.local;
     SCOPED_ARENA(scratch, SCRATCH_BYTES);
-    const char *problem = stored_address_problem(a);
+    const struct phrase *problem = stored_address_problem(a);
     if (problem != NULL) {
         return problem;
     }
     if (a.local.n > MAIL_LOCAL_HOSTED_BYTES_MAX) {
-        return "the part before the @ is too long: the limit is 128 bytes";
+        return PHRASE("address.bytes", "the part before the @ is too long: the limit is 128 bytes");
     }
     bool utf8 = utf8_is_ascii(a.local) || normal_casefold(&scratch, a.local, &folded) != ERR_INVAL;
     if (!utf8 || folded.n == 0 || slice_find(folded, ' ') < folded.n) {
-        return "the part before the @ has a space, is invisible, or is not UTF-8";
+        return PHRASE("address.space", "the part before the @ has a space, is invisible, or is not UTF-8");
     }
     if (mail_address_quoted_bytes(folded) == folded.n && folded.p[0] == '"') {
-        return "write the part before the @ without quotes";
+        return PHRASE("address.quotes", "write the part before the @ without quotes");
     }
     if (folded.p[0] != '"' && mail_address_is_srs(folded)) {
-        return "addresses that begin with SRS0= or SRS1= are reserved for the bounces of forwarded mail";
+        return PHRASE("address.srs",
+                      "addresses that begin with SRS0= or SRS1= are reserved for the bounces of forwarded mail");
     }
     return domain_name_problem(a.domain, DOMAIN_HOSTED);
 }
 
-const char *mail_address_problem(struct slice text, enum mail_address_syntax syntax)
+const struct phrase *mail_address_problem(struct slice text, enum mail_address_syntax syntax)
 {
     struct mail_address a = mail_address_split(text);
     if (!a.has_at) {
-        return "an address must have the form user@domain";
+        return PHRASE("address.form", "an address must have the form user@domain");
     }
     if (has_control(text) || (syntax != MAIL_ADDRESS_REMOTE && has_c1_control(text))) {
-        return "an address must not contain control characters";
+        return PHRASE("address.control", "an address must not contain control characters");
     }
     if (a.local.n == 0) {
-        return "there is no user before the @";
+        return PHRASE("address.no_user", "there is no user before the @");
     }
     switch (syntax) {
     case MAIL_ADDRESS_PLAIN:

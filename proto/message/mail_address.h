@@ -4,6 +4,7 @@
 #pragma once
 
 #include "proto/base/buf.h"
+#include "proto/base/phrase.h"
 #include "proto/message/domain_name.h"
 
 #define MAIL_LOCAL_RFC_BYTES_MAX 64 /* RFC 5321, 4.5.3.1.1: what we make keeps to it */
@@ -47,7 +48,7 @@ enum mail_address_syntax {
 };
 
 /* What is wrong with the address, as a sentence for whoever typed it. NULL: nothing. */
-const char *mail_address_problem(struct slice text, enum mail_address_syntax syntax);
+const struct phrase *mail_address_problem(struct slice text, enum mail_address_syntax syntax);
 bool mail_address_valid(struct slice text, enum mail_address_syntax syntax);
 
 /* Bytes of the local part with which the text begins, however long it is: a quoted string, or atoms with dots anywhere,

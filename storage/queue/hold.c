@@ -26,7 +26,7 @@ static enum err hold_row_get(const struct store *s, const struct key *k, struct 
     if (value.n < 8 || value.n > 8 + QUEUE_REPLY_BYTES_MAX) {
         return ERR_HERE(ERR_CORRUPT);
     }
-    *out = (struct hold){.on = true, .since_ms = get_le64(value.p)};
+    *out = (struct hold){.on = true, .since_ms = get_le64(value.p), .reason_bytes = value.n - 8};
     memcpy(out->reason, value.p + 8, value.n - 8);
     return OK;
 }
@@ -38,6 +38,11 @@ static enum err hold_row_put(const struct store *s, const struct key *k, uint64_
     put_le64(value, since_ms);
     memcpy(value + 8, reason.p, reason.n);
     return store_put_row(s, k, value, 8 + reason.n);
+}
+
+const struct phrase *hold_phrase(const struct hold *h)
+{
+    return phrase_of_stored(slice_make(h->reason, h->reason_bytes), h->reason);
 }
 
 enum err hold_get(const struct store *s, struct account_id a, struct hold *out)
@@ -96,7 +101,7 @@ enum err hold_save(const struct store *s, struct account_id a)
         return OK;
     }
     saved_hold_key(&k, s, a);
-    TRY(hold_row_put(s, &k, hold.since_ms, slice_str(hold.reason)));
+    TRY(hold_row_put(s, &k, hold.since_ms, slice_make(hold.reason, hold.reason_bytes)));
     return hold_del(s, a);
 }
 
@@ -110,7 +115,7 @@ enum err hold_resume(const struct store *s, struct account_id a)
         return OK;
     }
     TRY(store_del_must(s, &k));
-    return hold_put(s, a, hold.since_ms, slice_str(hold.reason));
+    return hold_put(s, a, hold.since_ms, slice_make(hold.reason, hold.reason_bytes));
 }
 
 enum err hold_del_saved(const struct store *s, struct account_id a)

@@ -2,6 +2,7 @@
  * stops the shard's queue: while it is there, no parcel is leased, warned of or expired. */
 #pragma once
 
+#include "proto/base/phrase.h"
 #include "proto/mail/queue.h"
 #include "storage/mailbox/key.h"
 
@@ -10,8 +11,13 @@
 struct hold {
     bool on;
     uint64_t since_ms;
-    char reason[QUEUE_REPLY_BYTES_MAX + 1];
+    char reason[QUEUE_REPLY_BYTES_MAX +
+                1]; /* From LEVEL_PHRASES on, it may be a whole phrase, which begins with its text. */
+    size_t reason_bytes;
 };
+
+/* Returns NULL if the reason is only a text. */
+const struct phrase *hold_phrase(const struct hold *h);
 
 /* Without a row `on` is false and the reason is empty. ERR_CORRUPT. */
 MUST_CHECK enum err hold_get(const struct store *s, struct account_id a, struct hold *out);

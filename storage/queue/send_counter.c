@@ -1,7 +1,5 @@
 #include "storage/queue/send_counter.h"
 
-#include <stdio.h>
-
 #include "proto/base/minmax.h"
 
 #define HOUR_BUCKET_MS (5 * 60 * 1000)
@@ -66,14 +64,9 @@ enum err send_counter_put(const struct store *s, const struct key *k, const stru
     return store_put_row(s, k, c, sizeof(*c));
 }
 
-/* Apply stores these words, so they can change only with a new level. */
-static bool is_within(uint64_t count, uint32_t limit, const char *unit, struct send_excess *out)
+static bool is_above(uint64_t count, uint32_t limit)
 {
-    if (limit == 0 || count <= limit) {
-        return true;
-    }
-    (void)snprintf(out->text, sizeof(out->text), "more than %u %s", limit, unit);
-    return false;
+    return limit != 0 && count > limit;
 }
 
 /* Rounded up, so that it is above a limit exactly when the share is. */
@@ -85,10 +78,35 @@ static uint32_t failed_percent(struct send_bucket day)
     return (uint32_t)((100 * u64_min(day.failed, day.recipients) + day.recipients - 1) / day.recipients);
 }
 
+/* Apply stores the phrases of this file, so they can change only with a new level. */
 static bool failures_are_within(struct send_bucket day, uint32_t limit, struct send_excess *out)
 {
-    return day.recipients < SEND_FAILED_SAMPLE_MIN ||
-           is_within(failed_percent(day), limit, "% of a day's recipients failed", out);
+    if (day.recipients < SEND_FAILED_SAMPLE_MIN || !is_above(failed_percent(day), limit)) {
+        return true;
+    }
+    phrase_format(&out->reason, CODED("limit.failed most", "more than %u %% of a day's recipients failed"), limit);
+    return false;
+}
+
+static bool message_is_within(struct send_bucket hour, struct send_bucket day, const Pb__QueueLimits *limits,
+                              uint32_t recipients, struct send_excess *out)
+{
+    if (is_above((uint64_t)hour.messages + 1, limits->messages_hour)) {
+        phrase_format(&out->reason, CODED("limit.messages_hour most", "more than %u messages in an hour"),
+                      limits->messages_hour);
+    } else if (is_above((uint64_t)day.messages + 1, limits->messages_day)) {
+        phrase_format(&out->reason, CODED("limit.messages_day most", "more than %u messages in a day"),
+                      limits->messages_day);
+    } else if (is_above((uint64_t)hour.recipients + recipients, limits->recipients_hour)) {
+        phrase_format(&out->reason, CODED("limit.recipients_hour most", "more than %u recipients in an hour"),
+                      limits->recipients_hour);
+    } else if (is_above((uint64_t)day.recipients + recipients, limits->recipients_day)) {
+        phrase_format(&out->reason, CODED("limit.recipients_day most", "more than %u recipients in a day"),
+                      limits->recipients_day);
+    } else {
+        return failures_are_within(day, limits->failed_percent, out);
+    }
+    return false;
 }
 
 bool send_counter_take(struct send_counter *c, const Pb__QueueLimits *limits, uint32_t recipients,
@@ -96,11 +114,7 @@ bool send_counter_take(struct send_counter *c, const Pb__QueueLimits *limits, ui
 {
     struct send_bucket hour = window_sum(c->hour, SEND_HOUR_BUCKETS);
     struct send_bucket day = window_sum(c->day, SEND_DAY_BUCKETS);
-    if (!is_within((uint64_t)hour.messages + 1, limits->messages_hour, "messages in an hour", out) ||
-        !is_within((uint64_t)day.messages + 1, limits->messages_day, "messages in a day", out) ||
-        !is_within((uint64_t)hour.recipients + recipients, limits->recipients_hour, "recipients in an hour", out) ||
-        !is_within((uint64_t)day.recipients + recipients, limits->recipients_day, "recipients in a day", out) ||
-        !failures_are_within(day, limits->failed_percent, out)) {
+    if (!message_is_within(hour, day, limits, recipients, out)) {
         return false;
     }
     struct send_bucket message = {.messages = 1, .recipients = recipients};

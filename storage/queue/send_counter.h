@@ -6,6 +6,7 @@
  * Times are those of entries. A clock that steps back frees nothing. */
 #pragma once
 
+#include "proto/base/phrase.h"
 #include "proto/schema/queue.pb-c.h"
 #include "storage/mailbox/key.h"
 
@@ -31,7 +32,7 @@ struct send_counter {
 
 /* A limit that is exceeded: "more than 500 recipients in an hour". */
 struct send_excess {
-    char text[80];
+    struct phrase_buf reason;
 };
 
 /* The counter as it stands at now_ms; an empty one where there is no row. The functions below work at that time. */

@@ -184,6 +184,15 @@ static void draft_reply(struct draft *d, const Pb__QueueReply *reply, size_t tex
     d->event.reply = &d->reply;
 }
 
+/* The phrase and its text together take the room of one text. */
+static void draft_phrase(struct draft *d, const struct phrase *phrase)
+{
+    if (phrase != NULL &&
+        strlen(phrase_text(phrase)) + 2 * FIELD_HEAD_BYTES + phrase_bytes(phrase).n <= QUEUE_REPLY_BYTES_MAX) {
+        d->event.phrase = pb_bytes(phrase_bytes(phrase));
+    }
+}
+
 static void draft_init(struct draft *d, const struct trace *t)
 {
     pb__trace_event__init(&d->event);
@@ -198,6 +207,9 @@ static void draft_init(struct draft *d, const struct trace *t)
     d->event.forward_named = t->forward_named;
     d->event.junk_cause = t->junk_cause;
     d->event.not_forwarded = t->not_forwarded;
+    if (t->reply == NULL) {
+        draft_phrase(d, t->phrase);
+    }
     if (t->message != NULL) {
         draft_message(d, t->message);
     } else {

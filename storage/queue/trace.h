@@ -4,6 +4,7 @@
 #pragma once
 
 #include "proto/base/arena.h"
+#include "proto/base/phrase.h"
 #include "proto/schema/queue_admin.pb-c.h"
 #include "storage/mailbox/key.h"
 
@@ -35,6 +36,7 @@ struct trace {
     bool journal; /* This field and the next two are as in TraceEvent. */
     uint64_t forward_account;
     bool forward_named;
+    const struct phrase *phrase; /* The phrase of `reason`. It is dropped if the row has no room for it. */
 };
 
 /* Stands for a message that is not queued. login: who has submitted it, or "". It points to the texts. */

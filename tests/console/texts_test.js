@@ -1,5 +1,5 @@
-// The files of texts agree with each other, with the modules that use them, and with the server's words.
-// Covers: deploy/console/** deploy/admin/** proto/message
+// The files of texts agree with each other, with the modules that use them, and with the codes of the server's messages.
+// Covers: deploy/console/** deploy/admin/** proto/message storage/queue
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -19,7 +19,8 @@ const PLURAL = /\.(zero|one|two|few|many|other)$/;
 const files = Object.fromEntries(readdirSync(at('deploy/console/texts')).map((name) => [name.split('.')[0], JSON.parse(read(`deploy/console/texts/${name}`))]));
 const { en } = files;
 const modules = below('deploy/console').filter((path) => path.endsWith('.js')).map(read).join('\n');
-const inC = ['deploy/admin', 'frontend', 'proto', 'storage'].flatMap(below).filter((path) => /\.[ch]$/.test(path)).map(read).flatMap(stringsOfC);
+const sources = ['deploy/admin', 'frontend', 'proto', 'storage'].flatMap(below).filter((path) => /\.[ch]$/.test(path)).map((path) => ({ path, source: read(path) }));
+const inC = sources.flatMap(({ source }) => stringsOfC(source));
 const named = found(modules, /'([a-z_]+(?:\.\w+)+)'/g);
 const families = found(modules, /`([a-z_]+\.[\w.]*)\$\{/g);
 
@@ -51,23 +52,77 @@ test('each key is used', () => {
   assert.deepEqual(Object.keys(en).filter((key) => !used.has(key) && !used.has(key.replace(PLURAL, '')) && !beginnings.some((b) => key.startsWith(b))), []);
 });
 
-// The API drops pointers to ctl, and writes `quota_unit` for --quota-unit.
-const sent = inC.map((words) => words.replace(/ \((see `|`pillarbox )[^)]*\)/, '').replace(/%[.*\d]*z?[sud]/g, '%')
-  .replace(/--([a-z-]+)/g, (_, option) => `\`${option.replaceAll('-', '_')}\``));
+/** The calls of the functions or macros that a pattern names, each with the source text of its arguments. */
+function callsOf(source, names) {
+  const code = source.replace(/\/\*.*?\*\/|('(?:\\.|[^'\\])'|"(?:\\.|[^"\\\n])*")/gs, '$1').replaceAll('\\\n', ' ');
+  return [...code.matchAll(new RegExp(`\\b(${names})\\(`, 'g'))].map(({ 0: start, 1: name, index }) => {
+    const args = [''];
+    let depth = 0;
+    for (const [token] of code.slice(index + start.length).matchAll(/'(?:\\.|[^'\\])'|"(?:\\.|[^"\\\n])*"|./gs)) {
+      depth += Number('({'.includes(token)) - Number(')}'.includes(token));
+      if (depth < 0) break;
+      if (token === ',' && depth === 0) args.push('');
+      else args[args.length - 1] += token;
+    }
+    return { name, args: args.map((arg) => arg.trim()) };
+  });
+}
 
-test('the server still says the words by which the import screen recognizes a message', () => {
-  const patterns = found(read('deploy/console/screens/import.js'), /^ {2}\[\/(.*)\/, \(/gm);
-  const phrases = patterns.map((pattern) => pattern.split(/\.\*|\(\\S\+\) /).at(-1));
-  assert.ok(phrases.length > 0);
-  assert.deepEqual(phrases.filter((phrase) => !sent.some((words) => words.includes(phrase))), []);
+const CONVERSION = /%[-.*\d]*[lz]*[a-z]/g;
+const problems = callsOf(read('deploy/admin/api/api_answer.h'), 'X')
+  .map(({ args }) => ({ code: `problem.${stringsOfC(args[2])}`, names: [], words: stringsOfC(args[3]).join('') }));
+/** The place of the code among the arguments. Only CODED has a format, and the last two take a library's text. */
+const CODE_AT = { CODED: 0, PHRASE: 0, phrase_of_text: 1, verb_fail_coded: 2 };
+const messages = [...problems, ...sources.flatMap(({ source }) => callsOf(source, Object.keys(CODE_AT).join('|')))
+  .filter(({ name, args }) => /^("[^"]+"\s*)+$/.test(args[CODE_AT[name]]))
+  .map(({ name, args }) => {
+    const [code, ...names] = stringsOfC(args[CODE_AT[name]])[0].split(' ');
+    return { code, names, isFormat: name === 'CODED', words: CODE_AT[name] === 0 ? stringsOfC(args[1]).join('') : '' };
+  })];
+const byCode = Map.groupBy(messages, ({ code }) => code);
+
+test('each translated code and each of its placeholders exists in the server', () => {
+  const translatedCodes = Object.keys(en).flatMap((key) => found(key, /^server\.(.*)/g));
+  assert.ok(translatedCodes.length > 0);
+  const hasPlaceholders = ({ code, names }) => found(en[`server.${code}`], /\{(\w+)\}/g).every((name) => names.includes(name));
+  assert.deepEqual(translatedCodes.filter((code) => !byCode.get(code)?.every(hasPlaceholders)), []);
 });
 
-test('the server still says each text that is translated for it', () => {
-  const said = new Set(sent.flatMap((words) => [words, words.replace(/[;.] [^;.]*`pillarbox .*/, '')]));
-  const formats = [...said].filter((words) => /%/.test(words) && !/%%/.test(words))
-    .map((words) => new RegExp(`^${words.replace(/[.*+?^${}()[\]|\\]/g, '\\$&').replaceAll('%', '(.+?)')}$`));
-  // A text is one string, one with a value appended, or a format that is filled with other strings.
-  const isSaid = (words) => said.has(words) || said.has(words.replace(/%$/, '')) ||
-    formats.some((format) => format.exec(words)?.slice(1).every((part) => part === '%' || said.has(part)));
-  assert.deepEqual(Object.entries(en).filter(([key, words]) => key.startsWith('server.') && !isSaid(words.replace(/\{\w+\}/g, '%'))), []);
+test('each code by which a module decides exists in the server', () => {
+  const tables = found(modules, /^const (?:REWORDED|NO_COLLEAGUE) = (.*?);$/gms).map((table) => table.replace(/: '.*'/g, ''));
+  assert.equal(tables.length, 2);
+  const codes = [...found(tables.join(), /'(.*?)'/g), ...found(modules, /coded\?\.code === '(.*?)'/g)];
+  assert.deepEqual(codes.filter((code) => !byCode.has(code)), []);
+});
+
+test('a code has one meaning, and a name for each argument', () => {
+  // A pointer to ctl does not count, since the API drops it.
+  const meaning = ({ names, words }) => `${names}: ${words.replace(/ \(see `[^)]*\)/, '').replace(CONVERSION, '%')}`;
+  assert.deepEqual([...byCode].filter(([, uses]) => new Set(uses.map(meaning)).size > 1).map(([code]) => code), []);
+  const conversions = ({ isFormat, words }) => (isFormat && words.replaceAll('%%', '').match(CONVERSION)) || [];
+  const isRepeated = (name, i, names) => name !== '_' && names.indexOf(name) < i;
+  assert.deepEqual(messages.filter((m) => !/^[a-z][a-z0-9_.]*$/.test(m.code) || m.names.length !== conversions(m).length || m.names.some(isRepeated)), []);
+});
+
+// The compiler checks the other messages, since their type is `struct phrase`.
+test('each format that can reach the API has a code', () => {
+  const FORMAT_AT = {
+    verb_say: 1, verb_advise: 1, verb_warn: 1, verb_warn_plain: 1, verb_warn_on: 2, verb_warn_queued: 3, verb_warn_token: 3, verb_fail: 3, verb_fail_plain: 3,
+    verb_fail_on: 4, verb_refuse: 2, verb_misuse: 2, verb_fail_why: 0, import_bad: 2, import_note: 2, phrase_new: 1, phrase_format: 1,
+  };
+  const reachable = sources.filter(({ path }) => /^deploy\/admin\/(verbs|api|account_files|zone|webhooks)\//.test(path))
+    .filter(({ path, source }) => !path.includes('/cmd/') || source.includes('.route ='));
+  const uncoded = reachable.flatMap(({ path, source }) => {
+    const formatAt = { ...FORMAT_AT, ...(path.endsWith('zone_check.c') && { found: 2 }) };
+    const codedMacros = found(source, /#define (\w+)[\s\\]+CODED\(/g);
+    // The API returns the sentences of a verb only if that has no other result.
+    const hasResult = /\.(fields|rows|media_type) =/.test(source);
+    const isCoded = (format) => format === '"%p"' || codedMacros.includes(format) || /^([^"]* \?\s+)?CODED\(/.test(format);
+    const nestsAll = (args) => stringsOfC(args.join()).join().split('%p').length <= args.join().split(/\bNESTED/).length;
+    return callsOf(source, Object.keys(formatAt).join('|'))
+      .filter(({ name, args }) => !args[0].startsWith('struct ') && !(hasResult && ['verb_say', 'verb_advise'].includes(name)))
+      .filter(({ name, args }) => !isCoded(args[formatAt[name]]) || !nestsAll(args))
+      .map(({ name, args }) => `${path}: ${name}(${args.join(', ')})`);
+  });
+  assert.deepEqual(uncoded, []);
 });

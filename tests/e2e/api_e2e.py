@@ -109,7 +109,8 @@ class Billing(Customers):
             self.assertEqual(self.problem(own, method, path, body)[:2], (413, "too_large"))
         line = json.dumps({"address": "second@m.test", "aliases": [{}] * 400000})
         self.assertEqual(own.post("/user-imports", {"file": line, "dry_run": True})["problems"],
-                         [{"line": 1, "message": "the line has too many values to be parsed as JSON"}])
+                         [{"line": 1, "message": "the line has too many values to be parsed as JSON",
+                           "message_coded": {"code": "import.json_values", "args": {}}}])
 
     def test_only_the_provider_imports_rules(self):
         own = self.order("rules")
@@ -309,6 +310,38 @@ class Billing(Customers):
         finally:
             storage.send_signal(signal.SIGCONT)
         self.assertEqual(self.api.client(fresh).put("/tenants/x", b'{"x":"' + b"x" * (1 << 20) + b'"}', 422)["field"], "x")
+
+
+class Codes(Customers):
+    def test_problems_warnings_and_remarks_carry_codes_and_arguments(self):
+        own = self.order("codes")
+        refused = own.put("/aliases/a@codes.test", {"targets": ["x y@example.org"]}, 422)
+        reason = refused["detail_coded"]["args"]["reason"]
+        self.assertEqual(refused["detail_coded"], {"code": "address.unreachable", "args": {"address": "x y@example.org", "reason": reason}})
+        self.assertEqual((reason["code"], refused["detail"]), ("address.separator", f"no mail can be sent to 'x y@example.org': {reason['text']}"))
+        # The pointer to ctl is dropped from the sentence, so the nested text that has it is left out too.
+        self.assertEqual(self.provider.get("/users/nobody@codes.test", 404)["detail_coded"],
+                         {"code": "not_found", "subject": "nobody@codes.test", "args": {"reason": {"code": "no_user", "args": {}}}})
+        self.assertEqual(own.get("/nowhere", 404)["detail_coded"], {"code": "problem.no_route", "args": {}})
+        made = own.put("/aliases/a@codes.test", {"targets": ["first@codes.test", "b@codes.test", "c@codes.test"]})
+        self.assertEqual(made["warnings_coded"], [{"code": "alias.unknown_target", "args": {"address": f"{name}@codes.test"}} for name in "bc"])
+        self.assertEqual(len(made["warnings"]), 2)
+        checked = own.post("/user-imports", {"file": "address,password,quota\nd@codes.test,*,%s\n", "dry_run": True})
+        quota = checked["problems"][0]["message_coded"]
+        self.assertEqual((quota["code"], quota["args"]["value"], quota["args"]["reason"]["code"]), ("import.quota", "'%s'", "import.bad_size"))
+
+    def test_a_hold_keeps_the_code_of_the_limit_that_caused_it(self):
+        for tenant in "each", "total":
+            own, user = self.order(tenant, password=PASSWORD), f"first@{tenant}.test"
+            self.provider.put(f"/limits/{tenant}.test", {"recipients_hour": 1, "total": tenant == "total"})
+            client = self.submission()
+            client.login(user, PASSWORD)
+            client.sendmail(user, ["a@elsewhere.test", "b@elsewhere.test"], f"From: {user}\r\n\r\nHello\r\n")
+            held = own.get(f"/users/{user}")["held_coded"]
+            limit = held["args"].get("reason", held)
+            self.assertEqual((held["code"] == "limit.total", limit["code"], limit["args"]), (tenant == "total", "limit.recipients_hour", {"most": "1"}))
+            events = own.items(f"/trace?from={user}")
+            self.assertEqual([e["reason_coded"] for e in events if e["event"] in ("held", "account-held")], [held, held])
 
 
 class Jobs(Customers):

@@ -192,6 +192,7 @@ class Senders(unittest.TestCase):
         a.restart()
         self.assertIn("certificate", self.outcome(secure.url))
         self.assertIn("too long", self.outcome(plain.url))
+        self.assertEqual(a.token("operator").items("/webhooks/hook/events")[0]["error_coded"], {"code": "webhook.slow", "args": {}})
 
     def test_two_processes_send_each_event_once(self):
         r = self.hook(Receiver())

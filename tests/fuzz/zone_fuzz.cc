@@ -77,8 +77,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         Answers answers = {slice_make(data, size), {}, 0};
         const struct zone_dns dns = {look_up, &answers, &arena};
         const struct zone_record r = {purpose, "a.b.c.test", DNS_TXT, "k=rsa; p=QUJD", 0, 0, nullptr};
-        for (char c : zone_check(&dns, &facts, &r).why) {
-            ASSERT(c == 0 || (c >= ' ' && c < 0x7f));
+        const struct zone_verdict verdict = zone_check(&dns, &facts, &r);
+        for (char c : std::string(verdict.why.bytes)) {
+            ASSERT(c >= ' ' && c < 0x7f);
         }
     }
     return 0;

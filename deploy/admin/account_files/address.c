@@ -39,26 +39,27 @@ static bool has_unseen(struct slice text)
 }
 
 /* NULL: nothing is wrong with it. */
-static const char *address_problem(const struct import_row *r, struct slice address, enum domain_syntax syntax)
+static const struct phrase *address_problem(const struct import_row *r, struct slice address, enum domain_syntax syntax)
 {
     struct mail_address parts = mail_address_split(address);
     if (!parts.has_at) {
-        return "it has no domain; use --domain to specify a domain for names that have none";
+        return PHRASE("import.no_domain",
+                      "it has no domain; use --domain to specify a domain for names that have none");
     }
     if (has_unseen(address)) {
-        return "it has a space, or a character that cannot be seen";
+        return PHRASE("import.space", "it has a space, or a character that cannot be seen");
     }
     if (!r->json && !import_address_is_plain(address)) {
-        return "it has a bracket, a quote or a separator";
+        return PHRASE("import.separator", "it has a bracket, a quote or a separator");
     }
     if (mail_address_has_at(parts.local) || !domain_name_valid(parts.domain, syntax)) {
-        return "the part after the @ is not a valid domain name";
+        return PHRASE("address.no_domain", "the part after the @ is not a valid domain name");
     }
     if (slice_eq_str(parts.local, "*")) {
-        return "write @DOMAIN, without the *, for all addresses of a domain";
+        return PHRASE("import.star", "write @DOMAIN, without the *, for all addresses of a domain");
     }
     if (parts.local.n > DIR_LOCAL_BYTES_MAX || address.n > DIR_ADDRESS_BYTES_MAX) {
-        return "it is too long";
+        return PHRASE("import.long", "it is too long");
     }
     return NULL;
 }
@@ -72,9 +73,10 @@ static enum err address_complete(struct import_set *s, const struct import_row *
         whole = arena_printf(&s->scratch, "%s@%.*s", whole, (int)domain.n, (const char *)domain.p);
     }
     TRY_ALLOC(whole);
-    const char *problem = address_problem(r, slice_str(whole), syntax);
+    const struct phrase *problem = address_problem(r, slice_str(whole), syntax);
     if (problem != NULL) {
-        return import_bad(s, r->line, "%s is not a valid address: %s", import_shown(s, slice_str(whole)), problem);
+        return import_bad(s, r->line, CODED("import.bad_address address reason", "%s is not a valid address: %p"),
+                          import_shown(s, slice_str(whole)), NESTED(problem));
     }
     *out = whole;
     return OK;
@@ -90,7 +92,9 @@ enum err import_address(struct import_set *s, const struct import_row *r, struct
         e = ERR_INVAL;
     }
     if (e == ERR_INVAL) {
-        return import_bad(s, r->line, "%s is not a valid address once its case and its Unicode form are normalized",
+        return import_bad(s, r->line,
+                          CODED("import.refused_address address",
+                                "%s is not a valid address once its case and its Unicode form are normalized"),
                           import_shown(s, text));
     }
     return e;
@@ -99,37 +103,40 @@ enum err import_address(struct import_set *s, const struct import_row *r, struct
 enum err import_name(struct import_set *s, const struct import_row *r, struct slice text, const char **out)
 {
     TRY(import_address(s, r, text, out));
-    const char *problem = mail_address_problem(slice_str(*out), MAIL_ADDRESS_HOSTED);
+    const struct phrase *problem = mail_address_problem(slice_str(*out), MAIL_ADDRESS_HOSTED);
     if (problem != NULL && !mail_address_is_whole_domain(*out)) {
-        return import_bad(s, r->line, "%s is not a valid address: %s", import_shown(s, text), problem);
+        return import_bad(s, r->line, CODED("import.bad_address address reason", "%s is not a valid address: %p"),
+                          import_shown(s, text), NESTED(problem));
     }
     return OK;
 }
 
 /* What other servers deliver to, and this one does not. NULL: it is none of them. */
-static const char *target_problem(const struct import_row *r, struct slice text)
+static const struct phrase *target_problem(const struct import_row *r, struct slice text)
 {
     bool has_domain = mail_address_has_at(text);
     if (r->json && has_domain) {
         return NULL;
     }
     if (text.p[0] == '|') {
-        return "a pipe to a program, and delivery to programs is not supported";
+        return PHRASE("import.target_pipe", "a pipe to a program, and delivery to programs is not supported");
     }
     if (slice_istarts_with(text, ":include:")) {
-        return "an :include: of another file; replace it with the addresses in that file";
+        return PHRASE("import.target_include",
+                      "an :include: of another file; replace it with the addresses in that file");
     }
     if (text.p[0] == '/' || (!has_domain && slice_find(text, '/') < text.n)) {
-        return "a file or a folder, but mail can be delivered only to addresses";
+        return PHRASE("import.target_file", "a file or a folder, but mail can be delivered only to addresses");
     }
     return NULL;
 }
 
 enum err import_target(struct import_set *s, const struct import_row *r, struct slice text, const char **out)
 {
-    const char *problem = target_problem(r, text);
+    const struct phrase *problem = target_problem(r, text);
     if (problem != NULL) {
-        return import_bad(s, r->line, "the target %s is %s", import_shown(s, text), problem);
+        return import_bad(s, r->line, CODED("import.target target reason", "the target %s is %p"),
+                          import_shown(s, text), NESTED(problem));
     }
     if (r->json && text.n > 2 && text.p[0] == '<' && text.p[text.n - 1] == '>') { /* as `alias add` takes it */
         text = slice_sub(text, 1, text.n - 1);

@@ -79,20 +79,24 @@ static enum err targets_unmark(struct slice value, struct buf *out)
 }
 
 /* NULL: nothing is wrong with its form. */
-static const char *map_line_problem(const struct import_set *s, const struct map_line *l, struct slice targets)
+static const struct phrase *map_line_problem(const struct import_set *s, const struct map_line *l, struct slice targets)
 {
     if (slice_istarts_with(l->key, "/")) {
-        return "is a pattern of a regexp or pcre table, which is not supported; put each address on a line of its own";
+        return PHRASE(
+            "import.map_pattern",
+            "is a pattern of a regexp or pcre table, which is not supported; put each address on a line of its own");
     }
     if (import_trim(targets).n == 0 && s->options.format == IMPORT_ALIASES) {
-        return "is not followed by a colon and targets";
+        return PHRASE("import.map_colon", "is not followed by a colon and targets");
     }
     if (import_trim(targets).n == 0) {
-        return "has no targets";
+        return PHRASE("import.map_no_targets", "has no targets");
     }
     if (memmem(targets.p, targets.n, " #", 2) != NULL || memmem(targets.p, targets.n, "\t#", 2) != NULL) {
-        return "has a comment after its targets, which Postfix would read as more targets; move the comment to a line "
-               "of its own";
+        return PHRASE(
+            "import.map_comment",
+            "has a comment after its targets, which Postfix would read as more targets; move the comment to a line "
+            "of its own");
     }
     return NULL;
 }
@@ -102,12 +106,15 @@ static enum err map_line_add(struct import_set *s, const struct map_line *l)
     struct import_row row = {.line = l->number, .targets_once = true, .cells[FIELD_ADDRESS] = l->key};
     SCOPED_BUF(targets, IMPORT_FILE_BYTES_MAX);
     if (declares_domain(s, l)) {
-        return import_note(s, l->number, "%s only declares a domain, and is left out", import_shown(s, l->key));
+        return import_note(s, l->number,
+                           CODED("import.domain_line domain", "%s only declares a domain, and is left out"),
+                           import_shown(s, l->key));
     }
     TRY(targets_unmark(l->value, &targets));
-    const char *problem = map_line_problem(s, l, buf_slice(&targets));
+    const struct phrase *problem = map_line_problem(s, l, buf_slice(&targets));
     if (problem != NULL) {
-        TRY(import_go_on(import_bad(s, l->number, "%s %s", import_shown(s, l->key), problem)));
+        TRY(import_go_on(import_bad(s, l->number, CODED("import.entry address reason", "%s %p"),
+                                    import_shown(s, l->key), NESTED(problem))));
         return import_row_reject(s, &row);
     }
     row.cells[FIELD_TARGETS] = buf_slice(&targets);

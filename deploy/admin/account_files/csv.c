@@ -85,10 +85,11 @@ enum err csv_take(struct import_lines *lines, uint8_t separator, struct arena *a
     enum err e = cells_take(&rest, separator, a, out);
     out->scanned_bytes = lines->rest.n - rest.n;
     if (e == ERR_LIMIT) {
-        out->problem = "the row has too many cells";
+        out->problem = PHRASE("import.row_cells", "the row has too many cells");
     } else if (e == ERR_INVAL) {
-        out->problem =
-            "a quote is not closed, or text follows the closing quote; inside quotes, write a quote character twice";
+        out->problem = PHRASE(
+            "import.quote",
+            "a quote is not closed, or text follows the closing quote; inside quotes, write a quote character twice");
     }
     if (out->problem != NULL) {
         import_line_take(lines, &line);

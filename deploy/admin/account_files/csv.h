@@ -2,6 +2,7 @@
 #pragma once
 
 #include "deploy/admin/account_files/reader.h"
+#include "proto/base/phrase.h"
 
 #define CSV_CELLS_MAX 1024
 
@@ -12,7 +13,7 @@ struct csv_cell {
 
 struct csv_record {
     uint32_t line; /* its first */
-    const char
+    const struct phrase
         *problem; /* NULL: none. Otherwise only its first line was taken, and the cells before the fault are set */
     size_t n;     /* without empty cells at its end */
     size_t scanned_bytes; /* With a problem, this includes the later lines that were read but not taken. */

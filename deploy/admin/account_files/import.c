@@ -118,12 +118,13 @@ static enum err file_parse(struct import_set *s, struct buf *io_file)
     if (s->options.format == IMPORT_DETECT) {
         TRY(import_table_staff_refuse(s, buf_slice(io_file)));
         return import_bad(s, 0,
-                          "the format is not clear: a table needs a header such as address,password,quota, or "
-                          "--columns; for other files, use --format passwd, virtual, aliases or jsonl");
+                          CODED("import.format_unclear",
+                                "the format is not clear: a table needs a header such as address,password,quota, or "
+                                "--columns; for other files, use --format passwd, virtual, aliases or jsonl"));
     }
     if (s->options.n_skip_lines + s->options.n_skip_columns > 0 &&
         formats[s->options.format].read != import_table_read) {
-        return import_bad(s, 0, "rows and columns can be skipped only in CSV and TSV");
+        return import_bad(s, 0, CODED("import.skip_format", "rows and columns can be skipped only in CSV and TSV"));
     }
     return formats[s->options.format].read(s, buf_slice(io_file));
 }

@@ -7,6 +7,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/buf.h"
 #include "proto/base/hmap.h"
+#include "proto/base/phrase.h"
 
 #define IMPORT_FILE_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 /* The password of a user who has none, and cannot log in. */
@@ -18,8 +19,9 @@
 /* The name of the column that has the rules of a user or a domain. No other program's file has such a column. */
 #define IMPORT_RULES "pillarbox_rules"
 #define IMPORT_WORKBOOK                                                                                                \
-    "this is a workbook or a ZIP archive: save the sheet as CSV, in Excel and LibreOffice by File > Save As, and in "  \
-    "Numbers by File > Export To"
+    PHRASE("import.workbook", "this is a workbook or a ZIP archive: save the sheet as CSV, in Excel and LibreOffice "  \
+                              "by File > Save As, and in "                                                             \
+                              "Numbers by File > Export To")
 
 enum import_format {
     IMPORT_DETECT,
@@ -100,7 +102,8 @@ struct import_message {
     uint32_t line; /* 0: of the whole file */
     bool bad;      /* otherwise a note */
     size_t index;
-    const char *text; /* may hold any bytes of the file, but no password */
+    const char *text;            /* may hold any bytes of the file, but no password */
+    const struct phrase *phrase; /* has that text */
 };
 
 struct import_set {
@@ -153,7 +156,8 @@ const char *import_texts_join(struct arena *a, char *const *texts, size_t n, con
 /* Returns the rules as an entry has them, in the arena. Returns NULL without memory. */
 const char *import_rules_text(struct arena *a, const json_t *rules);
 
-/* Adds a message. Returns ERR_INVAL, so that a reader can leave the line with it, or ERR_NOMEM. */
+/* Adds a message, whose format is CODED. Returns ERR_INVAL, so that a reader can leave the line with it, or ERR_NOMEM.
+ */
 MUST_CHECK __attribute__((format(printf, 3, 4))) enum err import_bad(struct import_set *s, uint32_t line,
                                                                      const char *fmt, ...);
 /* What is left of an error when a line is done: a bad line stops nothing. */

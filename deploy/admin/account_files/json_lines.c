@@ -79,7 +79,9 @@ static enum err vacation_take(struct import_set *s, const json_t *value, struct 
                     &text, "from", &from, "until", &until) != 0) {
         return import_bad(
             s, row->line,
-            "a vacation must be an object with only the members `enabled`, `subject`, `text`, `from` and `until`");
+            CODED(
+                "import.vacation_members",
+                "a vacation must be an object with only the members `enabled`, `subject`, `text`, `from` and `until`"));
     }
     made.enabled = enabled;
     made.subject = arena_strdup(&s->arena, subject);
@@ -90,9 +92,9 @@ static enum err vacation_take(struct import_set *s, const json_t *value, struct 
     if (made.subject == NULL || made.text == NULL || row->vacation == NULL) {
         return ERR_NOMEM;
     }
-    const char *problem = import_vacation_problem(&made, &member);
+    const struct phrase *problem = import_vacation_problem(&made, &member);
     if (problem != NULL) {
-        return import_bad(s, row->line, "in the vacation reply, %s", problem);
+        return import_bad(s, row->line, CODED("import.vacation reason", "in the vacation reply, %p"), NESTED(problem));
     }
     return OK;
 }
@@ -115,7 +117,7 @@ static enum err member_take(struct import_set *s, struct slice key, const json_t
         return vacation_take(s, value, row);
     }
     if (column.field == FIELD_IGNORED) {
-        return import_ignored(s, row->line, "key", key);
+        return import_ignored(s, row->line, IMPORT_PART_KEY, key);
     }
     if (json_is_null(value)) {
         return OK;
@@ -123,15 +125,18 @@ static enum err member_take(struct import_set *s, struct slice key, const json_t
     enum err e = column.field == FIELD_RULES && json_is_object(value) ? rules_append(s, value, &text)
                                                                       : value_append(column.field, value, &text);
     if (e == ERR_INVAL && column.field == FIELD_ID) {
-        return import_ignored(s, row->line, "key", key);
+        return import_ignored(s, row->line, IMPORT_PART_KEY, key);
     }
     if (e == ERR_INVAL) {
-        return import_bad(s, row->line, "the value of %s has the wrong type: write it as a string",
+        return import_bad(s, row->line,
+                          CODED("import.json_type key", "the value of %s has the wrong type: write it as a string"),
                           import_shown(s, key));
     }
     TRY(e);
     if (row->cells[column.field].n > 0) {
-        return import_bad(s, row->line, "the key %s means the same as another key in this line", import_shown(s, key));
+        return import_bad(s, row->line,
+                          CODED("import.json_synonym key", "the key %s means the same as another key in this line"),
+                          import_shown(s, key));
     }
     const char *copy = arena_slice_str(&s->scratch, buf_slice(&text));
     TRY_ALLOC(copy);
@@ -150,9 +155,14 @@ static enum err syntax_refuse(struct import_set *s, uint32_t line, const json_er
         return ERR_NOMEM;
     }
     if (json_error_code(error) == json_error_duplicate_key) {
-        return import_bad(s, line, "a key appears twice in the JSON object, before column %d", error->column);
+        return import_bad(
+            s, line, CODED("import.json_duplicate column", "a key appears twice in the JSON object, before column %d"),
+            error->column);
     }
-    return import_bad(s, line, "the line is not a complete JSON object: the error is at column %d", error->column);
+    return import_bad(
+        s, line,
+        CODED("import.json_incomplete column", "the line is not a complete JSON object: the error is at column %d"),
+        error->column);
 }
 
 static enum err object_add(struct import_set *s, uint32_t line, struct slice text)
@@ -160,14 +170,14 @@ static enum err object_add(struct import_set *s, uint32_t line, struct slice tex
     struct import_row row = {.line = line, .exact = true, .json = true};
     json_error_t error;
     if (json_outline_of(text).tree_bytes > LINE_TREE_BYTES_MAX) {
-        return import_bad(s, line, "the line has too many values to be parsed as JSON");
+        return import_bad(s, line, CODED("import.json_values", "the line has too many values to be parsed as JSON"));
     }
     SCOPED(json_release) json_t *object = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
     if (object == NULL) {
         return syntax_refuse(s, line, &error);
     }
     if (!json_is_object(object)) {
-        return import_bad(s, line, "the line must be a JSON object, not an array");
+        return import_bad(s, line, CODED("import.json_array", "the line must be a JSON object, not an array"));
     }
     size_t n_bad = s->n_bad;
     for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
@@ -186,8 +196,9 @@ enum err import_json_read(struct import_set *s, struct slice text)
     text = import_trim(text);
     if (slice_istarts_with(text, "[") || slice_istarts_with(text, "{\n")) {
         return import_bad(s, 0,
-                          "JSON input must have one object on each line; convert an array with `jq -c '.[]'`, or "
-                          "multi-line objects with `jq -c .`");
+                          CODED("import.json_lines",
+                                "JSON input must have one object on each line; convert an array with `jq -c '.[]'`, or "
+                                "multi-line objects with `jq -c .`"));
     }
     while (import_line_take(&lines, &line)) {
         arena_reset(&s->scratch);

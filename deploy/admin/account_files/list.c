@@ -26,17 +26,22 @@ enum err import_item_sender(struct import_set *s, uint32_t line, struct slice te
     const char *folded;
     TRY_ALLOC(whole);
     if (!mail_address_has_at(text) && strspn(whole + 1, "0123456789./") == strlen(whole + 1)) {
-        return import_bad(s, line, "%s is an IP address, but the list may contain only mail addresses and domains",
+        return import_bad(s, line,
+                          CODED("list.ip_address value",
+                                "%s is an IP address, but the list may contain only mail addresses and domains"),
                           import_shown(s, text));
     }
     if (!mail_address_has_at(text) && slice_find(text, '.') == text.n) {
-        return import_bad(s, line, "%s is neither an address nor a domain", import_shown(s, text));
+        return import_bad(s, line, CODED("list.bad_item value", "%s is neither an address nor a domain"),
+                          import_shown(s, text));
     }
     TRY(import_address(s, &(struct import_row){.line = line}, slice_str(whole), &folded));
     size_t local = mail_address_split_str(whole).local.n;
     if (memchr(whole, '*', local) != NULL) {
-        return import_bad(s, line, "%s is a pattern, but the list may contain only addresses and domains",
-                          import_shown(s, text));
+        return import_bad(
+            s, line,
+            CODED("list.pattern value", "%s is a pattern, but the list may contain only addresses and domains"),
+            import_shown(s, text));
     }
     char *made = arena_printf(&s->scratch, "%.*s@%s", (int)local, whole, mail_address_domain(folded));
     TRY_ALLOC(made);
@@ -51,7 +56,9 @@ enum err import_item_relayed(struct import_set *s, uint32_t line, struct slice t
 {
     TRY(import_address(s, &(struct import_row){.line = line}, text, out));
     if (!dir_relayed_safe(mail_address_split_str(*out).local)) {
-        return import_bad(s, line, "%s is never relayed, because the next server could route such an address elsewhere",
+        return import_bad(s, line,
+                          CODED("list.never_relayed value",
+                                "%s is never relayed, because the next server could route such an address elsewhere"),
                           import_shown(s, text));
     }
     return OK;
@@ -188,12 +195,15 @@ static enum err action_check(struct list_reader *r, enum list_action action, str
         return OK;
     }
     if (action == LIST_OTHER_ACTION || r->kind == import_item_relayed) {
-        return import_bad(r->set, r->lines.number, "the line says %s, which this list cannot express; remove the line",
-                          import_shown(r->set, word));
+        return import_bad(
+            r->set, r->lines.number,
+            CODED("list.unknown_word word", "the line says %s, which this list cannot express; remove the line"),
+            import_shown(r->set, word));
     }
     return import_bad(
         r->set, r->lines.number,
-        "the line says %s, which is the opposite of this command; move the line to a file for `sender %s`",
+        CODED("list.opposite word command",
+              "the line says %s, which is the opposite of this command; move the line to a file for `sender %s`"),
         import_shown(r->set, word), accepts ? "block" : "allow");
 }
 
@@ -221,14 +231,16 @@ static enum err entry_line_read(struct list_reader *r, struct slice line, bool i
         import_find_any(key, ",;\"<") == key.n && (import_find_any(key, "@.") < key.n || !mail_address_has_at(line));
     const enum list_action action = has_key ? action_of(word) : LIST_NO_ACTION;
     if (action == LIST_NO_ACTION && indented && r->after_action) {
-        return import_note(r->set, r->lines.number,
-                           "the line continues the one before it, and is not added to the list");
+        return import_note(
+            r->set, r->lines.number,
+            CODED("list.continuation", "the line continues the one before it, and is not added to the list"));
     }
     r->after_action = action != LIST_NO_ACTION;
     if (key.p[0] == '!') {
-        return import_bad(r->set, r->lines.number,
-                          "%s is an exception, which this list cannot contain; remove the line",
-                          import_shown(r->set, key));
+        return import_bad(
+            r->set, r->lines.number,
+            CODED("list.exception value", "%s is an exception, which this list cannot contain; remove the line"),
+            import_shown(r->set, key));
     }
     if (action != LIST_NO_ACTION) {
         r->has_actions = true;
@@ -277,16 +289,19 @@ enum err import_list_read(struct import_set *s, import_item_kind kind, struct bu
         const bool indented = import_find_any(line, " \t") == 0;
         line = without_comment(line);
         if (first && line.n > 0 && import_find_any(line, "@.") == line.n && mail_address_has_at(r.lines.rest)) {
-            TRY(import_note(s, r.lines.number, "%s is treated as a heading, and is not added to the list",
+            TRY(import_note(s, r.lines.number,
+                            CODED("list.heading value", "%s is treated as a heading, and is not added to the list"),
                             import_shown(s, line)));
         } else if (line.n > 0) {
             TRY(import_go_on(entry_line_read(&r, line, indented)));
         }
     }
     if (r.has_actions && r.unknown_line != 0 && !s->options.stored) {
-        return import_go_on(import_bad(s, r.unknown_line,
-                                       "the file is an access table, but the action of this line is not known; remove "
-                                       "the line, or put # before a remark"));
+        return import_go_on(
+            import_bad(s, r.unknown_line,
+                       CODED("list.unknown_action",
+                             "the file is an access table, but the action of this line is not known; remove "
+                             "the line, or put # before a remark")));
     }
     return OK;
 }

@@ -107,7 +107,7 @@ static bool scaled_value(struct digits d, uint64_t unit, uint64_t *out)
 }
 
 /* unit: of a bare number; 0: it is not known. Returns what is wrong, or NULL. */
-static const char *quota_parse(struct slice text, uint64_t unit, uint64_t *out)
+static const struct phrase *quota_parse(struct slice text, uint64_t unit, uint64_t *out)
 {
     *out = 0;
     if (slice_iamong(text, "unlimited none ")) {
@@ -115,23 +115,25 @@ static const char *quota_parse(struct slice text, uint64_t unit, uint64_t *out)
     }
     struct digits d = digits_split(text);
     if (slice_istarts_with(d.unit, "E+")) {
-        return "was rounded by a spreadsheet: format the column as text, or write it with a unit, as 5 GB";
+        return PHRASE("import.rounded",
+                      "was rounded by a spreadsheet: format the column as text, or write it with a unit, as 5 GB");
     }
     if (d.groups[0].n == 0 || (d.unit.n > 0 && import_unit(d.unit) == 0)) {
-        return "is not a number with a unit from B to TB; use 0 for no limit";
+        return PHRASE("import.bad_size", "is not a number with a unit from B to TB; use 0 for no limit");
     }
     if (is_ambiguous(&d)) {
-        return "may have a fraction or a thousands separator; write it without either";
+        return PHRASE("import.fraction", "may have a fraction or a thousands separator; write it without either");
     }
     if (d.unit.n > 0) {
         unit = import_unit(d.unit);
     }
     if (unit == 0 && import_find_any(text, "123456789") < text.n) {
-        return "has no unit: write one after the number, in the column's name (quota_mb, quota_bytes) or as "
-               "--quota-unit";
+        return PHRASE("import.no_unit",
+                      "has no unit: write one after the number, in the column's name (quota_mb, quota_bytes) or as "
+                      "--quota-unit");
     }
     if (!scaled_value(d, unit, out)) {
-        return "is not a whole number of its unit, or is too large";
+        return PHRASE("import.not_whole", "is not a whole number of its unit, or is too large");
     }
     return NULL;
 }
@@ -143,12 +145,18 @@ enum err import_number(struct import_set *s, const struct import_row *r, enum pr
     if (text.n == 0) {
         return OK;
     }
-    const char *problem = quota_parse(text, unit, &out->number);
+    const struct phrase *problem = quota_parse(text, unit, &out->number);
     if (user_properties[id].type == VALUE_NUMBER && import_unit(digits_split(text).unit) != 0) {
-        problem = id == PROPERTY_MESSAGES ? "is not a number of messages" : "is not a size, and must not have a unit";
+        problem = id == PROPERTY_MESSAGES ? PHRASE("import.bad_count", "is not a number of messages")
+                                          : PHRASE("import.has_unit", "is not a size, and must not have a unit");
+    }
+    if (problem != NULL && id == PROPERTY_QUOTA) {
+        return import_bad(s, r->line, CODED("import.quota value reason", "the quota %s %p"), import_shown(s, text),
+                          NESTED(problem));
     }
     if (problem != NULL) {
-        return import_bad(s, r->line, "the %s %s %s", user_properties[id].words, import_shown(s, text), problem);
+        return import_bad(s, r->line, CODED("import.number property value reason", "the %s %s %p"),
+                          user_properties[id].words, import_shown(s, text), NESTED(problem));
     }
     out->n = 1;
     return OK;

@@ -23,7 +23,8 @@ static enum err quota_rule_take(struct import_set *s, struct slice rule, struct 
         } else {
             return import_bad(
                 s, row->line,
-                "the quota rule has %s, but only the limits `storage`, `bytes` and `messages` are supported",
+                CODED("import.quota_rule name",
+                      "the quota rule has %s, but only the limits `storage`, `bytes` and `messages` are supported"),
                 import_shown(s, name));
         }
     }
@@ -52,10 +53,12 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
     } else if (slice_iamong(name, "nologin fail ")) { /* Dovecot 2.3 obeys these whatever their value is */
         row->cells[FIELD_OF(PROPERTY_DISABLED)] = import_or(value, slice_str("yes"));
         if (slice_iamong(value, "no n 0 false ")) {
-            return import_bad(s, row->line,
-                              "Dovecot's versions interpret the field %s differently if its value is `no`, `n`, `0` or "
-                              "`false`; remove the field, or only its value",
-                              import_shown(s, name));
+            return import_bad(
+                s, row->line,
+                CODED("import.ambiguous_field name",
+                      "Dovecot's versions interpret the field %s differently if its value is `no`, `n`, `0` or "
+                      "`false`; remove the field, or only its value"),
+                import_shown(s, name));
         }
     } else if (slice_iamong(name, "allow_nets allow_real_nets ")) {
         networks_field_take(value, row);
@@ -63,10 +66,11 @@ static enum err extra_take(struct import_set *s, struct slice value, struct impo
         row->cells[FIELD_OF(PROPERTY_LOGIN_NAMES)] = value;
     } else if (slice_ieq_str(name, "nopassword")) {
         return import_bad(s, row->line,
-                          "the field `nopassword`, which accepts any password, is not supported; give the user a "
-                          "password, or write `*` for no password");
+                          CODED("import.nopassword",
+                                "the field `nopassword`, which accepts any password, is not supported; give the user a "
+                                "password, or write `*` for no password"));
     } else if (name.n > 0) {
-        return import_ignored(s, row->line, "extra field", name);
+        return import_ignored(s, row->line, IMPORT_PART_EXTRA_FIELD, name);
     }
     return OK;
 }
@@ -96,7 +100,7 @@ static enum err expiry_take(struct import_set *s, uint64_t day, struct import_ro
         return OK;
     }
     if (day > clock_wall_ms(clock_system()) / DAY_MS) {
-        return import_note(s, row->line, "the account's expiry date is ignored");
+        return import_note(s, row->line, CODED("import.expiry_ignored", "the account's expiry date is ignored"));
     }
     row->cells[FIELD_OF(PROPERTY_DISABLED)] = slice_str("yes");
     return OK;
@@ -105,7 +109,9 @@ static enum err expiry_take(struct import_set *s, uint64_t day, struct import_ro
 static enum err passwd_line_cut(struct import_set *s, struct slice line, struct import_row *row)
 {
     if (slice_find(line, ':') == line.n) {
-        return import_bad(s, row->line, "the line is not user:password; it must have a colon after the user name");
+        return import_bad(
+            s, row->line,
+            CODED("import.no_colon", "the line is not user:password; it must have a colon after the user name"));
     }
     row->cells[FIELD_ADDRESS] = import_trim(piece_cut(&line, ':'));
     row->exact = slice_find(line, ':') < line.n; /* spaces at the end of a line are easily there by mistake */
@@ -120,9 +126,11 @@ static enum err passwd_line_cut(struct import_set *s, struct slice line, struct 
         struct slice unused = import_trim(piece_cut(&line, ':'));
         if (slice_istarts_with(unused, "userdb_") || slice_istarts_with(unused, "nologin") ||
             slice_istarts_with(unused, "allow_nets") || slice_istarts_with(unused, "allow_real_nets")) {
-            return import_bad(s, row->line,
-                              "extra fields must come after the seventh colon of the line, but this line has an extra "
-                              "field before that colon");
+            return import_bad(
+                s, row->line,
+                CODED("import.early_field",
+                      "extra fields must come after the seventh colon of the line, but this line has an extra "
+                      "field before that colon"));
         }
     }
     while (line.n > 0) {

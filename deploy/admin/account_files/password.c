@@ -67,26 +67,36 @@ static enum err clear_check(struct import_set *s, const struct import_row *r, st
 {
     struct slice clear = slice_make(h->text, h->text_n);
     if (is_spreadsheet_damage(import_trim(cell))) {
-        return import_bad(s, r->line,
-                          "the password looks like a spreadsheet's number (as 1.23E+11), formula or error: format the "
-                          "column as text and enter it again, or write {PLAIN} before it if it is right");
+        return import_bad(
+            s, r->line,
+            CODED("import.password_number",
+                  "the password looks like a spreadsheet's number (as 1.23E+11), formula or error: format the "
+                  "column as text and enter it again, or write {PLAIN} before it if it is right"));
     }
     if (!r->exact && import_trim(cell).n != cell.n && import_trim(clear).n != clear.n) {
-        return import_bad(s, r->line, "the password begins or ends with a space: remove it, or put the cell in quotes");
+        return import_bad(s, r->line,
+                          CODED("import.password_space",
+                                "the password begins or ends with a space: remove it, or put the cell in quotes"));
     }
     if (import_find_any(clear, "\r\n") < clear.n || strstr(h->text, UTF8_REPLACEMENT) != NULL) {
-        return import_bad(s, r->line,
-                          "the password contains a line break, or a character that was lost through a wrong encoding");
+        return import_bad(
+            s, r->line,
+            CODED("import.password_damaged",
+                  "the password contains a line break, or a character that was lost through a wrong encoding"));
     }
     if (!names_scheme(cell) && is_stand_in(s, import_trim(cell))) {
-        return import_bad(s, r->line,
-                          "the password may be only a placeholder; leave it out, or write %s before it if it is right",
-                          "{PLAIN}");
+        return import_bad(
+            s, r->line,
+            CODED("import.placeholder prefix",
+                  "the password may be only a placeholder; leave it out, or write %s before it if it is right"),
+            "{PLAIN}");
     }
     if (is_hex_digest(cell)) {
-        return import_note(s, r->line,
-                           "the password looks like an MD5 or SHA hash, but is treated as clear text; if it is a hash, "
-                           "write its scheme before it, such as {PLAIN-MD5} or {SHA256.HEX}");
+        return import_note(
+            s, r->line,
+            CODED("import.password_hex",
+                  "the password looks like an MD5 or SHA hash, but is treated as clear text; if it is a hash, "
+                  "write its scheme before it, such as {PLAIN-MD5} or {SHA256.HEX}"));
     }
     return OK;
 }
@@ -112,18 +122,21 @@ static bool is_clear_scheme(struct slice name)
 static enum err password_refuse(struct import_set *s, const struct import_row *r, struct slice text, enum err e)
 {
     if (e == ERR_NOTFOUND) {
-        return import_bad(s, r->line,
-                          "the password does not name its {SCHEME}; use --scheme PLAIN if it is clear text, or name "
-                          "the hash scheme, as in --scheme CRYPT");
+        return import_bad(
+            s, r->line,
+            CODED("import.no_scheme",
+                  "the password does not name its {SCHEME}; use --scheme PLAIN if it is clear text, or name "
+                  "the hash scheme, as in --scheme CRYPT"));
     }
     if (r->cells[FIELD_CLEAR].n > 0 || is_clear_scheme(slice_str(s->options.scheme))) {
         return import_bad(s, r->line,
-                          "the password looks like a hash, but %s; write {PLAIN} before it if it is clear text",
-                          hash_problem(e));
+                          CODED("import.password_like_hash reason",
+                                "the password looks like a hash, but %p; write {PLAIN} before it if it is clear text"),
+                          NESTED(hash_problem(e)));
     }
     size_t n = prefix_bytes(text);
-    return import_bad(s, r->line, "the password %.*s%s%s", (int)n, (const char *)text.p, n > 0 ? "... " : "",
-                      hash_problem(e));
+    return import_bad(s, r->line, CODED("import.bad_hash scheme _ reason", "the password %.*s%s%p"), (int)n,
+                      (const char *)text.p, n > 0 ? "... " : "", NESTED(hash_problem(e)));
 }
 
 /* The one cell that has it. */
@@ -132,7 +145,9 @@ static enum err password_field(struct import_set *s, const struct import_row *r,
     *out = FIELD_IGNORED;
     for (enum import_field field = FIELD_PASSWORD; field <= FIELD_CLEAR; field++) {
         if (r->cells[field].n > 0 && *out != FIELD_IGNORED) {
-            return import_bad(s, r->line, "the row has both a password and a hash; leave one of the two out");
+            return import_bad(
+                s, r->line,
+                CODED("import.password_and_hash", "the row has both a password and a hash; leave one of the two out"));
         }
         if (r->cells[field].n > 0) {
             *out = field;
@@ -207,7 +222,9 @@ static enum err password_parse(struct import_set *s, const struct import_row *r,
         e = hash_parse(import_trim(text), s->options.scheme, out);
     }
     if (slice_eq_str(text, "x") && (e == ERR_NOTFOUND || r->has_uid)) {
-        return import_bad(s, r->line, "the password is 'x', which stands for a hash in a shadow file");
+        return import_bad(
+            s, r->line,
+            CODED("import.password_shadow", "the password is 'x', which stands for a hash in a shadow file"));
     }
     if (e != OK) {
         return password_refuse(s, r, text, e);
@@ -216,9 +233,11 @@ static enum err password_parse(struct import_set *s, const struct import_row *r,
         return OK;
     }
     if (field == FIELD_HASH && !slice_istarts_with(text, "{")) {
-        return import_bad(s, r->line,
-                          "the hash does not name its {SCHEME}, and a value in the hash column is not treated as a "
-                          "clear password; write the scheme before the hash");
+        return import_bad(
+            s, r->line,
+            CODED("import.hash_no_scheme",
+                  "the hash does not name its {SCHEME}, and a value in the hash column is not treated as a "
+                  "clear password; write the scheme before the hash"));
     }
     return clear_check(s, r, text, out);
 }
@@ -240,16 +259,19 @@ static enum err remark_handle(struct import_set *s, uint32_t line)
     if (!s->options.invites) {
         return import_bad(
             s, line,
-            "the password cell may hold a remark instead of a password; use --plain-passwords if the "
-            "column holds only passwords, --scheme if it holds hashes, or --invite to let the users choose their own");
+            CODED("import.password_remark",
+                  "the password cell may hold a remark instead of a password; use --plain-passwords if the "
+                  "column holds only passwords, --scheme if it holds hashes, or --invite to let the users choose their "
+                  "own"));
     }
     if (s->password_ignored) {
         return OK;
     }
     s->password_ignored = true;
     return import_note(s, line,
-                       "plain text in the password column is ignored, because it may be a remark; use "
-                       "--plain-passwords if the column holds only passwords");
+                       CODED("import.passwords_ignored",
+                             "plain text in the password column is ignored, because it may be a remark; use "
+                             "--plain-passwords if the column holds only passwords"));
 }
 
 enum err import_password(struct import_set *s, const struct import_row *r, struct import_entry *out)
@@ -279,9 +301,11 @@ enum err import_password(struct import_set *s, const struct import_row *r, struc
     }
     TRY(password_parse(s, r, field, text, &h));
     if (h.kind == HASH_CLEAR && (locked || r->shadow) && !slice_istarts_with(text, "{")) {
-        return import_bad(s, r->line,
-                          "the password is locked or comes from a shadow file, so it is treated as a hash and not as "
-                          "clear text; use --scheme CRYPT, or write * for no password");
+        return import_bad(
+            s, r->line,
+            CODED("import.password_locked",
+                  "the password is locked or comes from a shadow file, so it is treated as a hash and not as "
+                  "clear text; use --scheme CRYPT, or write * for no password"));
     }
     SCOPED_BUF(formatted, FORMATTED_BYTES_MAX);
     TRY(hash_format(&h, &formatted));

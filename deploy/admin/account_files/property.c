@@ -69,13 +69,15 @@ unsigned properties_present(const struct property_value values[PROPERTY_N])
 }
 
 /* What passes comes back the same from a table and from JSON. */
-const char *property_text_problem(const struct property *p, struct slice text, size_t nth)
+const struct phrase *property_text_problem(const struct property *p, struct slice text, size_t nth)
 {
     if (!import_text_is_plain(text, TEXT_BYTES_MAX, "") || import_trim(text).n < text.n) {
-        return "the text must be one line of UTF-8, at most 255 bytes long, without leading or trailing spaces";
+        return PHRASE("bad_name",
+                      "the text must be one line of UTF-8, at most 255 bytes long, without leading or trailing spaces");
     }
     if (p->type == VALUE_TEXTS && (nth >= TEXTS_MAX || import_find_any(text, " ,;") < text.n)) {
-        return "a list may have at most 100 items, and an item must not contain spaces, commas or semicolons";
+        return PHRASE("value.bad_items",
+                      "a list may have at most 100 items, and an item must not contain spaces, commas or semicolons");
     }
     return NULL;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "proto/base/arena.h"
+#include "proto/base/phrase.h"
 #include "proto/schema/read.pb-c.h"
 #include "proto/schema/setting.pb-c.h"
 
@@ -117,7 +118,7 @@ unsigned properties_differing(unsigned set, const struct property_value a[PROPER
 unsigned properties_given(const struct property_value values[PROPERTY_N]);
 unsigned properties_present(const struct property_value values[PROPERTY_N]);
 /* Why a text cannot be the property's value, or the nth of its list. NULL: it can. */
-const char *property_text_problem(const struct property *p, struct slice text, size_t nth);
+const struct phrase *property_text_problem(const struct property *p, struct slice text, size_t nth);
 /* As a cell has it: "yes", "5GiB", texts with spaces between them. NULL without memory. */
 const char *property_format(struct arena *a, const struct property *p, struct property_value x);
 

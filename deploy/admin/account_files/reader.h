@@ -91,8 +91,11 @@ bool import_target_exists(const struct import_set *s, const struct import_entry 
 MUST_CHECK enum err import_target_append(struct import_set *s, struct import_entry *e, const char *target);
 /* Appends a copy of the text to an array that grows in the set's arena. */
 MUST_CHECK enum err import_text_append(struct import_set *s, const char *text, char ***io_texts, size_t *io_n);
+
+enum import_part { IMPORT_PART_COLUMN, IMPORT_PART_KEY, IMPORT_PART_EXTRA_FIELD };
+
 /* Notes, once for each name, that a column, key or field has no meaning here. */
-MUST_CHECK enum err import_ignored(struct import_set *s, uint32_t line, const char *what, struct slice name);
+MUST_CHECK enum err import_ignored(struct import_set *s, uint32_t line, enum import_part part, struct slice name);
 
 /* --- values; their results lie in the scratch arena --- */
 

@@ -17,7 +17,8 @@ static enum err row_address(struct import_set *s, const struct import_row *r, co
     if (address.n > 0 && mail_address_has_at(user) && !slice_ieq(address, user)) {
         return import_bad(
             s, r->line,
-            "there are two addresses, %s and %s: rename the column that does not hold the account's own address",
+            CODED("import.two_addresses first second",
+                  "there are two addresses, %s and %s: rename the column that does not hold the account's own address"),
             import_shown(s, address), import_shown(s, user));
     }
     struct slice domain = r->cells[FIELD_DOMAIN];
@@ -25,11 +26,12 @@ static enum err row_address(struct import_set *s, const struct import_row *r, co
     if (user.n > 0 && domain.n > 0 && parts.has_at && !slice_ieq(parts.domain, domain)) {
         return import_bad(
             s, r->line,
-            "%s is not in the domain %s: rename the column that does not describe the account's own address",
+            CODED("import.other_domain address domain",
+                  "%s is not in the domain %s: rename the column that does not describe the account's own address"),
             import_shown(s, address), import_shown(s, domain));
     }
     if (address.n == 0 && user.n == 0) {
-        return import_bad(s, r->line, "the row has no address");
+        return import_bad(s, r->line, CODED("import.no_address", "the row has no address"));
     }
     return import_name(s, r, import_or(address, user), out);
 }
@@ -38,7 +40,7 @@ static enum err flag_take(struct import_set *s, uint32_t line, struct slice text
 {
     *out = (struct property_value){1, .number = slice_iamong(text, "1 true t yes y on ja wahr oui vrai ")};
     if (out->number == 0 && !slice_iamong(text, "0 false f no n off nein falsch non faux ")) {
-        return import_bad(s, line, "%s is neither yes nor no", import_shown(s, text));
+        return import_bad(s, line, CODED("import.yes_no value", "%s is neither yes nor no"), import_shown(s, text));
     }
     return OK;
 }
@@ -55,7 +57,8 @@ static enum err state_take(struct import_set *s, uint32_t line, struct slice tex
         said.number = said.number == yes;
     }
     if (io->n > 0 && io->number != said.number) {
-        return import_bad(s, line, "the row marks the user as both active and disabled");
+        return import_bad(s, line,
+                          CODED("import.active_and_disabled", "the row marks the user as both active and disabled"));
     }
     *io = said;
     return OK;
@@ -76,12 +79,13 @@ static struct slice item_take(const struct import_row *r, struct slice *io_list)
 static enum err text_take(struct import_set *s, uint32_t line, const struct property *p, struct slice text,
                           struct property_value *io)
 {
-    const char *problem = property_text_problem(p, text, io->n);
+    const struct phrase *problem = property_text_problem(p, text, io->n);
     if (problem != NULL && p->id == PROPERTY_NAME) { /* no reason to refuse a user */
-        return import_note(s, line, "the name is left out: %s", problem);
+        return import_note(s, line, CODED("import.name_left_out reason", "the name is left out: %p"), NESTED(problem));
     }
     if (problem != NULL) {
-        return import_bad(s, line, "%s in %s: %s", import_shown(s, text), p->name, problem);
+        return import_bad(s, line, CODED("import.bad_property value property reason", "%s in %s: %p"),
+                          import_shown(s, text), p->name, NESTED(problem));
     }
     const char *copy = arena_slice_str(&s->scratch, text);
     TRY_ALLOC(copy);
@@ -121,12 +125,15 @@ static enum err target_add(struct import_set *s, uint32_t line, struct import_en
     }
     if (n == DIR_LIST_MEMBERS_MAX) {
         e->bad = true; /* The line may be that of a member, and the list must not be imported without it. */
-        return import_bad(s, line, "%s has more than %d targets", e->address, DIR_LIST_MEMBERS_MAX);
+        return import_bad(s, line, CODED("import.many_targets address most", "%s has more than %d targets"), e->address,
+                          DIR_LIST_MEMBERS_MAX);
     }
     if (n > 0 && (mail_address_is_whole_domain(target) || mail_address_is_whole_domain(e->targets[0]))) {
         return import_bad(
             s, line,
-            "%s has a whole domain among its targets; an alias with such a target must not have any other target",
+            CODED(
+                "import.domain_among_targets address",
+                "%s has a whole domain among its targets; an alias with such a target must not have any other target"),
             e->address);
     }
     return import_target_append(s, e, target);
@@ -149,17 +156,22 @@ static enum err targets_merge(struct import_set *s, const struct import_row *r, 
         const char *target = NULL;
         TRY(import_target(s, r, item, &target));
         if (mail_address_is_whole_domain(target) && !mail_address_is_whole_domain(e->address)) {
-            return import_bad(s, r->line, "the target %s is a whole domain, which is allowed only for an @DOMAIN alias",
+            return import_bad(s, r->line,
+                              CODED("import.domain_target target",
+                                    "the target %s is a whole domain, which is allowed only for an @DOMAIN alias"),
                               import_shown(s, item));
         }
         if (is_vacation(target, e->address)) {
-            TRY(import_note(s, r->line, "the target %s is a vacation reply, and is left out", target));
+            TRY(import_note(
+                s, r->line,
+                CODED("import.vacation_target target", "the target %s is a vacation reply, and is left out"), target));
         } else {
             TRY(target_add(s, r->line, e, target));
         }
     }
     if (r->targets_once && had > 0 && e->n_targets != had) {
-        return import_bad(s, r->line, "%s has other targets in line %u", e->address, e->line);
+        return import_bad(s, r->line, CODED("import.other_targets address line", "%s has other targets in line %u"),
+                          e->address, e->line);
     }
     return OK;
 }
@@ -216,7 +228,8 @@ static enum err senders_merge(struct import_set *s, const struct import_row *r, 
 static enum err login_merge(struct import_set *s, uint32_t line, struct slice item, struct import_entry *e)
 {
     if (!login_name_valid(item)) {
-        return import_bad(s, line, "%s is not a valid login name: " LOGIN_NAME_RULE, import_shown(s, item));
+        return import_bad(s, line, CODED("login.invalid name", "%s is not a valid login name: " LOGIN_NAME_RULE),
+                          import_shown(s, item));
     }
     const char *name = arena_slice_str(&s->scratch, item);
     TRY_ALLOC(name);
@@ -225,11 +238,13 @@ static enum err login_merge(struct import_set *s, uint32_t line, struct slice it
         return OK;
     }
     if (owner != NULL) {
-        return import_bad(s, line, "%s is the login name of %s in line %u", import_shown(s, item), owner->address,
-                          owner->line);
+        return import_bad(s, line,
+                          CODED("import.login_twice name address line", "%s is the login name of %s in line %u"),
+                          import_shown(s, item), owner->address, owner->line);
     }
     if (e->values[PROPERTY_LOGIN_NAMES].n == LOGIN_NAMES_MAX) {
-        return import_bad(s, line, "%s has more than %d login names", e->address, LOGIN_NAMES_MAX);
+        return import_bad(s, line, CODED("import.many_logins address most", "%s has more than %d login names"),
+                          e->address, LOGIN_NAMES_MAX);
     }
     return import_login_add(s, name, e);
 }
@@ -263,9 +278,10 @@ static enum err id_merge(struct import_set *s, const struct import_row *r, struc
         return OK;
     }
     if (e->id != NULL) {
-        return import_bad(s, r->line, "%s has another id in line %u", e->address, e->line);
+        return import_bad(s, r->line, CODED("import.second_id address line", "%s has another id in line %u"),
+                          e->address, e->line);
     }
-    return import_bad(s, r->line, "the id has more than %d bytes", ID_BYTES_MAX);
+    return import_bad(s, r->line, CODED("import.long_id most", "the id has more than %d bytes"), ID_BYTES_MAX);
 }
 
 static enum err private_address_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
@@ -276,11 +292,15 @@ static enum err private_address_merge(struct import_set *s, const struct import_
         return OK;
     }
     if (!mail_address_valid(to, MAIL_ADDRESS_REMOTE)) {
-        return import_bad(s, r->line, "no invitation can be sent to %s: correct the private address, or leave it empty",
+        return import_bad(s, r->line,
+                          CODED("staff_private address",
+                                "no invitation can be sent to %s: correct the private address, or leave it empty"),
                           import_shown(s, to));
     }
     if (e->invite_to != NULL && !slice_ieq_str(to, e->invite_to)) {
-        return import_bad(s, r->line, "%s has another private address in line %u", e->address, e->line);
+        return import_bad(s, r->line,
+                          CODED("import.other_private address line", "%s has another private address in line %u"),
+                          e->address, e->line);
     }
     e->invite_to = arena_slice_str(&s->arena, to);
     TRY_ALLOC(e->invite_to);
@@ -300,13 +320,17 @@ static enum err value_merge(struct import_set *s, uint32_t line, const struct pr
         return OK;
     }
     if (p->id == PROPERTY_NAME) {
-        return import_bad(s, line, "%s has another name in line %u: each person needs their own address", e->address,
-                          e->line);
+        return import_bad(s, line,
+                          CODED("import.other_name address line",
+                                "%s has another name in line %u: each person needs their own address"),
+                          e->address, e->line);
     }
     if (p->setting == PB__SETTING_KIND__SETTING_NONE) {
-        return import_bad(s, line, "%s has another quota or state in line %u", e->address, e->line);
+        return import_bad(s, line, CODED("import.other_quota address line", "%s has another quota or state in line %u"),
+                          e->address, e->line);
     }
-    return import_bad(s, line, "%s has %s %s in line %u", e->address, property_other(p), p->words, e->line);
+    return import_bad(s, line, CODED("import.other_property address _ property line", "%s has %s %s in line %u"),
+                      e->address, property_other(p), p->words, e->line);
 }
 
 static enum err networks_merge(struct import_set *s, uint32_t line, const char *networks, struct import_entry *e)
@@ -315,7 +339,9 @@ static enum err networks_merge(struct import_set *s, uint32_t line, const char *
         return OK;
     }
     if (e->networks != NULL && strcmp(e->networks, networks) != 0) {
-        return import_bad(s, line, "%s has other allowed networks in line %u", e->address, e->line);
+        return import_bad(s, line,
+                          CODED("import.other_networks address line", "%s has other allowed networks in line %u"),
+                          e->address, e->line);
     }
     e->networks = arena_strdup(&s->arena, networks);
     TRY_ALLOC(e->networks);
@@ -325,7 +351,8 @@ static enum err networks_merge(struct import_set *s, uint32_t line, const char *
 static enum err user_merge(struct import_set *s, uint32_t line, const struct import_entry *said, struct import_entry *e)
 {
     if (said->password != NULL && e->password != NULL && strcmp(said->password, e->password) != 0) {
-        return import_bad(s, line, "%s has another password in line %u", e->address, e->line);
+        return import_bad(s, line, CODED("import.other_password address line", "%s has another password in line %u"),
+                          e->address, e->line);
     }
     PROPERTY_FOREACH (p, PROPERTIES_QUOTA | PROPERTIES_ORDINARY) {
         TRY(value_merge(s, line, p, said->values[p->id], e));
@@ -335,7 +362,9 @@ static enum err user_merge(struct import_set *s, uint32_t line, const struct imp
         return OK;
     }
     if (mail_address_is_whole_domain(e->address)) {
-        return import_bad(s, line, "%s is a catch-all, so it must have targets and no password", e->address);
+        return import_bad(
+            s, line, CODED("import.catch_all address", "%s is a catch-all, so it must have targets and no password"),
+            e->address);
     }
     e->clear = said->clear;
     e->unsalted = said->unsalted;
@@ -369,9 +398,11 @@ static enum err cells_parse(struct import_set *s, const struct import_row *r, st
         return OK;
     }
     *disabled = (struct property_value){1, .number = true};
-    return import_note(s, r->line,
-                       "the user is disabled, because allow_nets cannot be converted to an access restriction; set the "
-                       "networks with `access set`, and then enable the user");
+    return import_note(
+        s, r->line,
+        CODED("import.allow_nets",
+              "the user is disabled, because allow_nets cannot be converted to an access restriction; set the "
+              "networks with `access set`, and then enable the user"));
 }
 
 static enum err row_merge(struct import_set *s, const struct import_row *r, struct import_entry *e)
@@ -387,7 +418,9 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
             return inactive_merge(s, r, e);
         }
         if (said.values[PROPERTY_DISABLED].number != 0) {
-            return import_note(s, r->line, "the alias %s is not active, and is left out", e->address);
+            return import_note(s, r->line,
+                               CODED("import.inactive_alias address", "the alias %s is not active, and is left out"),
+                               e->address);
         }
         e->is_named_alias = e->is_named_alias || said.values[PROPERTY_NAME].n > 0;
         said.values[PROPERTY_DISABLED].n = 0;
@@ -406,7 +439,9 @@ static enum err row_merge(struct import_set *s, const struct import_row *r, stru
     TRY(logins_merge(s, r, e));
     TRY(private_address_merge(s, r, e));
     if (r->vacation != NULL && e->values[PROPERTY_VACATION].n > 0) {
-        return import_bad(s, r->line, "%s already has a vacation reply in an earlier line", e->address);
+        return import_bad(s, r->line,
+                          CODED("import.second_vacation address", "%s already has a vacation reply in an earlier line"),
+                          e->address);
     }
     if (r->vacation != NULL) {
         e->values[PROPERTY_VACATION] = (struct property_value){1, .vacation = r->vacation};

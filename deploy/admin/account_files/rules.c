@@ -51,12 +51,14 @@ enum err import_rules_merge(struct import_set *s, const struct import_row *r, st
         TRY_ALLOC(text);
     }
     if (e->rules != NULL && valid && strcmp(e->rules, text) != 0) {
-        return import_bad(s, r->line, "%s has other rules in line %u", e->address, e->line);
+        return import_bad(s, r->line, CODED("import.other_rules address line", "%s has other rules in line %u"),
+                          e->address, e->line);
     }
     e->rules = text;
     if (!valid || strlen(text) > RULES_BYTES_MAX) {
         return import_bad(s, r->line,
-                          IMPORT_RULES " must be a JSON object of at most 32 KiB, with one object for each rule");
+                          CODED("import.bad_rules", IMPORT_RULES
+                                " must be a JSON object of at most 32 KiB, with one object for each rule"));
     }
     return OK;
 }

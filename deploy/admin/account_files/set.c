@@ -12,7 +12,7 @@
 
 #define ARENA_BYTES (4 * IMPORT_FILE_BYTES_MAX)
 #define SCRATCH_BYTES IMPORT_FILE_BYTES_MAX
-#define MESSAGE_BYTES_MAX 1024
+
 #define TARGETS_SCANNED 8 /* Further targets of an entry are found by their hash. */
 #define TARGET_KEY_BYTES 1024
 #define IGNORED_MAX 256
@@ -238,10 +238,11 @@ enum err import_entry_get(struct import_set *s, const char *address, uint32_t li
 __attribute__((format(printf, 3, 0))) static enum err message_add(struct import_set *s, struct import_message m,
                                                                   const char *fmt, va_list args)
 {
-    char text[MESSAGE_BYTES_MAX];
-    vsnprintf(text, sizeof(text), fmt, args);
+    struct phrase_buf made;
+    const struct slice bytes = phrase_bytes(phrase_vformat(&made, fmt, args));
     m.index = s->n_messages;
-    m.text = arena_strdup(&s->arena, text);
+    m.phrase = arena_dup(&s->arena, bytes.p, bytes.n);
+    m.text = phrase_text(m.phrase);
     struct import_message *kept = arena_dup(&s->arena, &m, sizeof(m));
     if (m.text == NULL || kept == NULL) {
         return ERR_NOMEM;
@@ -280,7 +281,7 @@ enum err import_note(struct import_set *s, uint32_t line, const char *fmt, ...)
     return e;
 }
 
-enum err import_ignored(struct import_set *s, uint32_t line, const char *what, struct slice name)
+enum err import_ignored(struct import_set *s, uint32_t line, enum import_part part, struct slice name)
 {
     const char *shown = import_shown(s, name);
     if (s->ignored.count == IGNORED_MAX || named_find(&s->ignored, shown) != NULL) {
@@ -289,7 +290,13 @@ enum err import_ignored(struct import_set *s, uint32_t line, const char *what, s
     if (named_add(s, &s->ignored, shown, sizeof(struct named)) == NULL) {
         return ERR_NOMEM;
     }
-    return import_note(s, line, "the %s %s is ignored", what, shown);
+    if (part == IMPORT_PART_COLUMN) {
+        return import_note(s, line, CODED("import.ignored name", "the column %s is ignored"), shown);
+    }
+    if (part == IMPORT_PART_KEY) {
+        return import_note(s, line, CODED("import.ignored_key name", "the key %s is ignored"), shown);
+    }
+    return import_note(s, line, CODED("import.ignored_field name", "the extra field %s is ignored"), shown);
 }
 
 static int message_order(const void *x, const void *y)
@@ -325,7 +332,8 @@ enum err import_messages_limit(struct import_set *s)
     }
     buf_truncate(&s->messages, kept * sizeof(void *));
     s->n_messages = kept;
-    return import_note(s, 0, "only the first %zu problems are listed", s->options.problems_max);
+    return import_note(s, 0, CODED("import.more_problems most", "only the first %zu problems are listed"),
+                       s->options.problems_max);
 }
 
 void import_messages_clear(struct import_set *s)

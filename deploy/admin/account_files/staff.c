@@ -135,7 +135,7 @@ static enum err addressless_row_note(struct import_set *s, uint32_t line)
     if (++s->n_without_address > ADDRESSLESS_NOTES_MAX) {
         return OK;
     }
-    return import_note(s, line, "the row has no address, and is left out");
+    return import_note(s, line, CODED("import.row_without_address", "the row has no address, and is left out"));
 }
 
 enum err import_staff_row_add(struct import_set *s, struct import_row *io)
@@ -143,12 +143,14 @@ enum err import_staff_row_add(struct import_set *s, struct import_row *io)
     struct slice *cells = io->cells;
     struct slice microsoft;
     if (contains(cells[FIELD_PRINCIPAL], slice_str("#EXT#"))) {
-        return import_note(s, io->line, "a guest user of Microsoft 365 is left out");
+        return import_note(s, io->line, CODED("import.guest", "a guest user of Microsoft 365 is left out"));
     }
     placeholders_clear(s, io);
     TRY(import_staff_addresses_choose(s, io, &microsoft));
     if (microsoft.n > 0) {
-        return import_note(s, io->line, "%s is left out, because only Microsoft can receive mail for that address",
+        return import_note(s, io->line,
+                           CODED("import.microsoft address",
+                                 "%s is left out, because only Microsoft can receive mail for that address"),
                            import_shown(s, microsoft));
     }
     TRY(name_compose(s, io));
@@ -159,7 +161,7 @@ enum err import_staff_row_add(struct import_set *s, struct import_row *io)
     }
     if (cells[FIELD_PROXIES].n > 0 && import_find_any(cells[FIELD_PROXIES], ":@") == cells[FIELD_PROXIES].n &&
         !slice_eq_str(cells[FIELD_PROXIES], "[]")) {
-        TRY(import_note(s, io->line, "%s is not a list of addresses, and is ignored",
+        TRY(import_note(s, io->line, CODED("import.no_list value", "%s is not a list of addresses, and is ignored"),
                         import_shown(s, cells[FIELD_PROXIES])));
     }
     states_translate(cells);
@@ -169,10 +171,11 @@ enum err import_staff_row_add(struct import_set *s, struct import_row *io)
 enum err import_staff_finish(struct import_set *s)
 {
     if (s->n_without_address > 0 && s->n_entries == 0 && s->n_bad == 0) {
-        return import_bad(s, 0, "no row has an address");
+        return import_bad(s, 0, CODED("import.no_addresses", "no row has an address"));
     }
     if (s->n_without_address > ADDRESSLESS_NOTES_MAX) {
-        return import_note(s, 0, "rows without an address are left out: %zu", s->n_without_address);
+        return import_note(s, 0, CODED("import.rows_without_address rows", "rows without an address are left out: %zu"),
+                           s->n_without_address);
     }
     return OK;
 }

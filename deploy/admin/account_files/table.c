@@ -116,7 +116,8 @@ static enum err swallowed_rows_check(struct import_set *s, struct table *t)
             TRY(table_record_take(s, t, &lines, &inner));
             if (table_record_has_address(t, &inner)) {
                 t->record.problem =
-                    "a quote is closed only in a later row; inside quotes, write a quote character twice";
+                    PHRASE("import.late_quote",
+                           "a quote is closed only in a later row; inside quotes, write a quote character twice");
             }
         }
     }
@@ -158,15 +159,17 @@ static enum err record_add(struct import_set *s, struct table *t)
     struct import_row row = {.line = t->record.line};
     row_fill(t, &row);
     TRY(swallowed_rows_check(s, t));
-    const char *problem = t->record.problem;
+    const struct phrase *problem = t->record.problem;
     if (problem == NULL && t->record.n > t->n_columns) {
-        problem = "there are more cells than columns: a value that holds the separator needs quotes";
+        problem =
+            PHRASE("import.cells", "there are more cells than columns: a value that holds the separator needs quotes");
     }
     if (problem == NULL && row.line == s->unended_line && record_is_short(t)) {
-        problem = "the last row has too few cells and no line ending, so the file may be truncated";
+        problem =
+            PHRASE("import.cut", "the last row has too few cells and no line ending, so the file may be truncated");
     }
     if (problem != NULL) {
-        TRY(import_go_on(import_bad(s, row.line, "%s", problem)));
+        TRY(import_go_on(import_bad(s, row.line, "%p", NESTED(problem))));
         return import_row_reject(s, &row);
     }
     if (t->record.n == 0 || header_repeats(t)) {
@@ -175,7 +178,8 @@ static enum err record_add(struct import_set *s, struct table *t)
     for (size_t i = 0; i < t->record.n; i++) {
         if (t->unnamed[i] && import_trim(t->record.cells[i].text).n > 0) {
             t->unnamed[i] = false;
-            TRY(import_note(s, row.line, "column %zu has no name, and is ignored", i + 1));
+            TRY(import_note(s, row.line, CODED("import.unnamed column", "column %zu has no name, and is ignored"),
+                            i + 1));
         }
     }
     TRY(name_unguard(s, &row.cells[FIELD_OF(PROPERTY_NAME)]));
@@ -202,7 +206,8 @@ static enum err rows_read(struct import_set *s, struct table *t)
             TRY(import_go_on(record_add(s, t)));
         }
         if (t->scan_bytes_left == 0) {
-            return import_bad(s, 0, "too many quotes are not closed, so the rows cannot be told apart");
+            return import_bad(
+                s, 0, CODED("import.quotes", "too many quotes are not closed, so the rows cannot be told apart"));
         }
         if (import_has_too_many_problems(s)) {
             return ERR_INVAL;
@@ -211,7 +216,8 @@ static enum err rows_read(struct import_set *s, struct table *t)
     TRY(table_skip_lines_check(s, t, UINT32_MAX));
     TRY(import_staff_finish(s));
     if (t->n_comments > 0) {
-        return import_note(s, 0, "rows that begin with # are left out: %zu", t->n_comments);
+        return import_note(s, 0, CODED("import.comment_rows rows", "rows that begin with # are left out: %zu"),
+                           t->n_comments);
     }
     return OK;
 }

@@ -117,9 +117,11 @@ enum err import_table_staff_refuse(struct import_set *s, struct slice text)
     if (header_find(s, text, &t) != OK) {
         return OK;
     }
-    return import_bad(s, 0,
-                      "no column has passwords or targets; for a staff list, use --invite to create users who choose "
-                      "their own passwords; otherwise write a header such as address,password,quota");
+    return import_bad(
+        s, 0,
+        CODED("import.no_password_column",
+              "no column has passwords or targets; for a staff list, use --invite to create users who choose "
+              "their own passwords; otherwise write a header such as address,password,quota"));
 }
 
 bool import_table_has_header(struct import_set *s, struct slice text)
@@ -249,9 +251,11 @@ static enum err columns_take(struct import_set *s, uint32_t line, struct table *
         struct slice name = import_trim(t->record.cells[i].text);
         enum import_field field = t->columns[i].field;
         if (field == FIELD_IGNORED && name.n > 0) {
-            TRY(import_ignored(s, line, "column", name));
+            TRY(import_ignored(s, line, IMPORT_PART_COLUMN, name));
         } else if (field != FIELD_IGNORED && names[field].n > 0 && !(t->staff && field == FIELD_ALIASES)) {
-            return import_bad(s, line, "the columns %s and %s mean the same: rename the one that is to be ignored",
+            return import_bad(s, line,
+                              CODED("import.same_columns first second",
+                                    "the columns %s and %s mean the same: rename the one that is to be ignored"),
                               import_shown(s, names[field]), import_shown(s, name));
         }
         if (t->staff || names_people(name)) {
@@ -287,8 +291,9 @@ static enum err title_check(struct import_set *s, struct slice text, uint32_t he
         bool skipped = false;
         TRY(table_record_skip(s, t, lines.number, &skipped));
         if (!comment && !skipped && table_record_has_address(t, &t->record)) {
-            TRY(import_go_on(
-                import_bad(s, t->record.line, "this row is above the header, which is in line %u", header_line)));
+            TRY(import_go_on(import_bad(
+                s, t->record.line,
+                CODED("import.above_header line", "this row is above the header, which is in line %u"), header_line)));
         }
     }
     return OK;
@@ -299,9 +304,11 @@ static enum err header_read(struct import_set *s, struct slice text, struct tabl
     enum err e = header_find(s, text, t);
     if (e == ERR_NOTFOUND) {
         TRY(import_table_staff_refuse(s, text));
-        return import_bad(s, 0,
-                          "no line names the columns: write a header such as address,password,quota above the rows, or "
-                          "give --columns address,password,quota");
+        return import_bad(
+            s, 0,
+            CODED("import.no_header",
+                  "no line names the columns: write a header such as address,password,quota above the rows, or "
+                  "give --columns address,password,quota"));
     }
     TRY(e);
     uint32_t line = t->record.line;
@@ -317,7 +324,9 @@ static enum err columns_from_option(struct import_set *s, struct slice text, str
     TRY(csv_take(&lines, ',', &s->scratch, &t->record));
     if (!record_is_header(t)) {
         return import_bad(
-            s, 0, "--columns must name an address column and at least one other column, as in `address,password`");
+            s, 0,
+            CODED("import.bad_columns",
+                  "--columns must name an address column and at least one other column, as in `address,password`"));
     }
     t->lines = lines = (struct import_lines){.rest = text};
     while (import_is_comment(line) && import_line_take(&lines, &line)) {

@@ -6,7 +6,7 @@ enum err table_skip_lines_check(struct import_set *s, const struct table *t, uin
 {
     if (t->n_lines_skipped < s->options.n_skip_lines && s->options.skip_lines[t->n_lines_skipped] < next_row_line) {
         return import_bad(s, s->options.skip_lines[t->n_lines_skipped],
-                          "no row begins in this line, so it cannot be skipped");
+                          CODED("import.no_row", "no row begins in this line, so it cannot be skipped"));
     }
     return OK;
 }
@@ -24,9 +24,10 @@ enum err table_record_skip(struct import_set *s, struct table *t, uint32_t last_
         return OK;
     }
     if (last_line > line) {
-        return import_note(s, line, "the row is skipped, and ends in line %u", last_line);
+        return import_note(s, line, CODED("import.skipped_lines line", "the row is skipped, and ends in line %u"),
+                           last_line);
     }
-    return import_note(s, line, "the row is skipped");
+    return import_note(s, line, CODED("import.skipped", "the row is skipped"));
 }
 
 /* The header is in t->record. wanted: a name, or a number from 1. */
@@ -41,7 +42,8 @@ static enum err column_skip(struct import_set *s, struct table *t, struct slice 
         }
     }
     if (!found) {
-        return import_bad(s, 0, "there is no column %s, so it cannot be skipped", import_shown(s, wanted));
+        return import_bad(s, 0, CODED("import.no_column name", "there is no column %s, so it cannot be skipped"),
+                          import_shown(s, wanted));
     }
     return OK;
 }
@@ -49,7 +51,7 @@ static enum err column_skip(struct import_set *s, struct table *t, struct slice 
 enum err table_columns_skip(struct import_set *s, struct table *t)
 {
     if (s->options.n_skip_columns > CSV_CELLS_MAX) {
-        return import_bad(s, 0, "at most %d columns can be skipped", CSV_CELLS_MAX);
+        return import_bad(s, 0, CODED("import.many_skipped most", "at most %d columns can be skipped"), CSV_CELLS_MAX);
     }
     for (size_t i = 0; i < s->options.n_skip_columns; i++) {
         TRY(column_skip(s, t, import_trim(slice_str(s->options.skip_columns[i]))));

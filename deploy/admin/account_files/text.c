@@ -25,10 +25,10 @@ static uint32_t line_at(struct slice text, size_t offset)
 static enum err binary_refuse(struct import_set *s, struct slice file)
 {
     if (begins(file, "PK\x03\x04") || begins(file, "\xd0\xcf\x11\xe0")) {
-        return import_bad(s, 0, IMPORT_WORKBOOK);
+        return import_bad(s, 0, "%p", NESTED(IMPORT_WORKBOOK));
     }
     if (begins(file, "\x1f\x8b") || begins(file, "\x28\xb5\x2f\xfd")) {
-        return import_bad(s, 0, "the file is compressed: unpack it first");
+        return import_bad(s, 0, CODED("import.compressed", "the file is compressed: unpack it first"));
     }
     return OK;
 }
@@ -50,7 +50,8 @@ static enum err charset_convert(struct import_set *s, const char *name, struct b
     struct msg_charset opened;
     enum err e = msg_charset_open(&opened, slice_str(name));
     if (e == ERR_CHARSET) {
-        return import_bad(s, 0, "the encoding %s is not known", import_shown(s, slice_str(name)));
+        return import_bad(s, 0, CODED("import.unknown_encoding encoding", "the encoding %s is not known"),
+                          import_shown(s, slice_str(name)));
     }
     TRY(e);
     SCOPED(msg_charset_close) struct msg_charset charset = opened;
@@ -67,7 +68,9 @@ static enum err charset_convert(struct import_set *s, const char *name, struct b
     const uint8_t *lost = memmem(made.p, made.n, UTF8_REPLACEMENT, UTF8_REPLACEMENT_BYTES);
     if (lost != NULL) {
         return import_bad(s, line_at(made, (size_t)(lost - made.p)),
-                          "the text is not valid %s; specify the file's encoding with --encoding", name);
+                          CODED("import.wrong_encoding encoding",
+                                "the text is not valid %s; specify the file's encoding with --encoding"),
+                          name);
     }
     return OK;
 }
@@ -131,16 +134,21 @@ static enum err encoding_convert(struct import_set *s, struct buf *io_file)
     }
     if (has_utf8_letters(file)) {
         return import_bad(s, line_at(file, valid),
-                          "this line is not UTF-8, although other parts of the file are; save the file again, or "
-                          "specify its encoding with --encoding");
+                          CODED("import.mixed_encoding",
+                                "this line is not UTF-8, although other parts of the file are; save the file again, or "
+                                "specify its encoding with --encoding"));
     }
     if (s->options.staff && is_mac_roman(file)) {
-        TRY(import_note(s, line_at(file, valid),
-                        "the file is not UTF-8 and is read as Mac Roman; use --encoding to specify another encoding"));
+        TRY(import_note(
+            s, line_at(file, valid),
+            CODED("import.mac_roman",
+                  "the file is not UTF-8 and is read as Mac Roman; use --encoding to specify another encoding")));
         return charset_convert(s, "macintosh", io_file);
     }
-    TRY(import_note(s, line_at(file, valid),
-                    "the file is not UTF-8 and is read as Windows-1252; use --encoding to specify another encoding"));
+    TRY(import_note(
+        s, line_at(file, valid),
+        CODED("import.windows_1252",
+              "the file is not UTF-8 and is read as Windows-1252; use --encoding to specify another encoding")));
     return charset_convert(s, "windows-1252", io_file);
 }
 
@@ -174,10 +182,11 @@ enum err import_text_decode(struct import_set *s, struct buf *io_file)
     struct slice text = buf_slice(io_file);
     size_t zero = slice_find(text, '\0');
     if (zero < text.n) {
-        return import_bad(s, line_at(text, zero), "the file contains a NUL byte, so it is not text in UTF-8 or UTF-16");
+        return import_bad(s, line_at(text, zero),
+                          CODED("import.binary", "the file contains a NUL byte, so it is not text in UTF-8 or UTF-16"));
     }
     if (import_trim(text).n == 0) {
-        return import_bad(s, 0, "the file is empty");
+        return import_bad(s, 0, CODED("import.empty", "the file is empty"));
     }
     if (s->options.may_be_cut && text.p[text.n - 1] != '\n') {
         s->unended_line = line_at(text, text.n - 1);

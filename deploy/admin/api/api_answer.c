@@ -40,7 +40,7 @@ enum err api_answer_add_text(struct api_answer *a, const char *name, const char 
 
 struct api_problem api_problem_of(enum api_problem_kind kind)
 {
-#define ROW(name, status, code, meaning) {status, code, meaning, NULL},
+#define ROW(name, status, code, meaning) {status, code, PHRASE("problem." code, meaning)},
     static const struct api_problem all[] = {API_PROBLEM_LIST(ROW)};
 #undef ROW
     return all[kind];
@@ -106,9 +106,12 @@ struct api_problem api_problem_of_error(enum err e)
 
 static enum err problem_write(struct api_answer *a, const struct api_problem *p)
 {
+    SCOPED_BUF(coded, API_ANSWER_BYTES_MAX);
+    TRY(verb_json_phrase(&coded, p->detail, p->subject, phrase_text(p->detail)));
     TRY(buf_printf(&a->body, "{\"type\":\"about:blank\",\"title\":\"%s\",\"status\":%u,\"code\":\"%s\"}",
                    http_status_text(p->status), p->status, p->code));
-    TRY(api_answer_add_text(a, "detail", p->detail));
+    TRY(api_answer_add_text(a, "detail", phrase_text(p->detail)));
+    TRY(api_answer_add(a, "detail" VERB_CODED_SUFFIX, buf_slice(&coded)));
     if (p->field != NULL) {
         return api_answer_add_text(a, "field", p->field);
     }
@@ -126,7 +129,7 @@ void api_answer_problem(struct api_answer *a, struct api_problem p)
     }
 }
 
-void api_answer_fail(struct api_answer *a, enum api_problem_kind kind, const char *detail)
+void api_answer_fail(struct api_answer *a, enum api_problem_kind kind, const struct phrase *detail)
 {
     struct api_problem p = api_problem_of(kind);
     if (detail != NULL) {

@@ -46,8 +46,9 @@ enum api_problem_kind {
 struct api_problem {
     unsigned status;
     const char *code;
-    const char *detail;
-    const char *field; /* may be NULL */
+    const struct phrase *detail;
+    const char *field;   /* may be NULL */
+    const char *subject; /* It begins the text of `detail`. May be NULL. */
 };
 
 struct api_answer {
@@ -69,7 +70,7 @@ struct api_problem api_problem_of_error(enum err e);
 /* Replaces what the answer has. Without memory its body is empty. */
 void api_answer_problem(struct api_answer *a, struct api_problem p);
 /* The same with a detail of its own, unless that is NULL. */
-void api_answer_fail(struct api_answer *a, enum api_problem_kind kind, const char *detail);
+void api_answer_fail(struct api_answer *a, enum api_problem_kind kind, const struct phrase *detail);
 /* Adds a member to the body, which is a whole object. The value is JSON. */
 MUST_CHECK enum err api_answer_add(struct api_answer *a, const char *name, struct slice value);
 /* The same for a string, or null for NULL. */

@@ -10,7 +10,7 @@
 #include "proto/base/scope.h"
 
 #define CLUSTER_KEY "default"
-#define NO_BRAND "there is no such brand"
+#define NO_BRAND PHRASE("no_brand", "there is no such brand")
 #define FRESH_MS 1000
 #define PROBE_MS 2000 /* the console waits a little longer */
 #define DIGEST_BYTES 17

@@ -42,7 +42,8 @@ static enum err condition_require(struct verb *v)
         return OK;
     }
     verb_code(v, api_problem_of(API_PRECONDITION).code);
-    return verb_fail(v, ERR_STALE, NULL, "this route does not support If-Match or If-None-Match");
+    return verb_fail(v, ERR_STALE, NULL,
+                     CODED("request.no_preconditions", "this route does not support If-Match or If-None-Match"));
 }
 
 /* --- life --- */
@@ -176,7 +177,7 @@ static void arguments_run(struct api_call *call)
     const struct api_route *route = call->request.route;
     SCOPED(verb_close) struct verb v = {.gateways = call->api->cfg.gateways};
     if (verb_open(&v, &call->caller, route->def->name) != OK) {
-        api_answer_fail(&call->answer, API_UNAVAILABLE, err_text(ERR_NOMEM));
+        api_answer_fail(&call->answer, API_UNAVAILABLE, phrase_of_error(ERR_NOMEM));
         return;
     }
     call->result.skip = call->params.skip;
@@ -186,7 +187,7 @@ static void arguments_run(struct api_call *call)
     api_result_answer(&call->result, route, &v, outcome, &call->answer);
     if (call->answer.status >= 500) {
         log_warn("api.failed", "an API request failed", LOG_STR("verb", route->def->name),
-                 LOG_STR("login", call->caller.login), LOG_STR("why", call->result.detail),
+                 LOG_STR("login", call->caller.login), LOG_STR("why", phrase_text(phrase_in(&call->result.detail))),
                  LOG_ERR(call->result.json.error != OK ? call->result.json.error : v.reported));
     }
 }

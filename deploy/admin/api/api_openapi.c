@@ -41,20 +41,30 @@ static const char *const frame[] = {
     "    'description': 'The request failed. Responses with status 429 or 503 have a Retry-After header field.',"
     "    'content': {'" API_PROBLEM_TYPE "': {'schema': {'$ref': '#/components/schemas/Problem'},"
     "     'example': {'type': 'about:blank', 'title': 'Not Found', 'status': 404, 'code': 'not_found',"
-    "      'detail': 'not found', 'field': 'address'}}}},"
+    "      'detail': 'not found', 'detail_coded': {'code': 'not_visible', 'args': {}},"
+    "      'field': 'address'}}}},"
     "   'Job': {'description': 'The request continues in the background as a job.',"
     "    'headers': {'Location': {'description': 'URL path at which the state of the job can be fetched.',"
     "     'schema': {'type': 'string'}}},"
     "    'content': {'" API_JSON_TYPE "': {'schema': {'$ref': '#/components/schemas/Job'},"
     "     'example': {'id': '5f0c2e7a9b1d4c38', 'state': 'running', 'progress': null}}}}},",
     "  'schemas': {"
+    "   'Coded': {'type': 'object', 'required': ['code', 'args'],"
+    "    'description': 'A message as data. A member NAME_coded accompanies the English text in NAME.', 'properties': {"
+    "    'code': {'type': 'string', 'description': 'Identifies the message, and stays the same if it is reworded.'},"
+    "    'args': {'type': 'object',"
+    "     'description': 'The values in the message, by name. Each is a string, or a nested message of this form.'},"
+    "    'subject': {'type': 'string', 'description': 'The name that precedes the message and a colon, if any.'},"
+    "    'text': {'type': 'string', 'description': 'In a nested message: its part of the English text.'}}},"
     "   'Problem': {'type': 'object', 'required': ['type', 'title', 'status', 'code', 'detail'], 'properties': {"
     "    'type': {'type': 'string'}, 'title': {'type': 'string'}, 'status': {'type': 'integer'},"
     "    'code': {'type': 'string'},"
     "    'detail': {'type': 'string',"
     "     'description': 'Human-readable explanation of the error. The wording may change between versions.'},"
+    "    'detail_coded': {'$ref': '" API_SCHEMA_CODED "'},"
     "    'field': {'type': 'string', 'description': 'Name of the request member or parameter that caused the error.'},"
     "    'warnings': {'type': 'array', 'items': {'type': 'string'}},"
+    "    'warnings_coded': {'type': 'array', 'items': {'$ref': '" API_SCHEMA_CODED "'}},"
     "    'result': {'description': 'Partial result: what the operation found or did in spite of the error.'}}},"
     "   'Job': {'type': 'object', 'required': ['id', 'state'], 'properties': {"
     "    'id': {'type': 'string'}, 'state': {'type': 'string', 'enum': ['running', 'done', 'failed']},"
@@ -209,6 +219,12 @@ static json_t *body_describe(const struct api_route *r)
 
 /* --- answers --- */
 
+static json_t *coded_list_schema(void)
+{
+    return json_pack("{s:s, s:{s:s}, s:s}", "type", "array", "items", "$ref", API_SCHEMA_CODED, "description",
+                     "The code and arguments of each of those texts, in the same order.");
+}
+
 static json_t *texts_schema(const char *help)
 {
     return json_pack("{s:s, s:{s:s}, s:s}", "type", "array", "items", "type", "string", "description", help);
@@ -241,9 +257,11 @@ static json_t *result_schema(json_t *schemas, const struct api_route *r)
         api_schema_add(
             schema, "notes",
             texts_schema("Human-readable notes on what was done. Returned only to providers and operators."));
+        api_schema_add(schema, "notes_coded", coded_list_schema());
     }
     if (!api_route_is(r, "GET")) {
         api_schema_add(schema, "warnings", texts_schema("Human-readable warnings about the request."));
+        api_schema_add(schema, "warnings_coded", coded_list_schema());
     }
     return schema_publish(schemas, def, "result", schema);
 }

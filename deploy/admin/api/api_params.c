@@ -13,7 +13,8 @@
 static enum err escape_check(struct verb_binding *b, const char *field, enum err e)
 {
     if (e == ERR_INVAL) {
-        return verb_bind_fail(b, field, "a % must be followed by two hex digits, and must not encode NUL");
+        return verb_bind_fail(
+            b, field, PHRASE("request.percent", "a % must be followed by two hex digits, and must not encode NUL"));
     }
     return e;
 }
@@ -37,7 +38,7 @@ static enum err path_bind(const struct api_request *r, struct verb_binding *b)
 
 /* --- the query --- */
 
-static enum err unknown_fail(struct verb_binding *b, const char *name, const char *problem)
+static enum err unknown_fail(struct verb_binding *b, const char *name, const struct phrase *problem)
 {
     b->unknown = true;
     return verb_bind_fail(b, name, problem);
@@ -48,12 +49,14 @@ static enum err page_bind(struct api_params *params, const char *name, struct sl
 {
     if (strcmp(name, "after") == 0) {
         if (value.n > 0 && slice_u64(value, &params->skip) != OK) {
-            return verb_bind_fail(&params->binding, name, "the value must be the `next` member of the previous page");
+            return verb_bind_fail(&params->binding, name,
+                                  PHRASE("page.bad_next", "the value must be the `next` member of the previous page"));
         }
         return OK;
     }
     if (slice_u64(value, &params->limit) != OK || params->limit == 0 || params->limit > VERB_PAGE_ROWS_MAX) {
-        return verb_bind_fail(&params->binding, name, "the value must be a number from 1 to 1000");
+        return verb_bind_fail(&params->binding, name,
+                              PHRASE("page.bad_limit", "the value must be a number from 1 to 1000"));
     }
     return OK;
 }
@@ -64,13 +67,15 @@ static enum err pair_bind(const struct api_route *route, struct api_params *para
     struct verb_binding *b = &params->binding;
     const struct verb_param *p = verb_member_find(route->def, name);
     if (api_route_has_members(route)) {
-        return unknown_fail(b, name, "this route expects its parameters in the request body, not in the query");
+        return unknown_fail(b, name,
+                            PHRASE("request.misplaced_parameter",
+                                   "this route expects its parameters in the request body, not in the query"));
     }
     if (p == NULL && api_route_is_paged_here(route) && (strcmp(name, "after") == 0 || strcmp(name, "limit") == 0)) {
         return page_bind(params, name, value);
     }
     if (p == NULL || p->type == PARAM_SECRET || p->type == PARAM_INPUT || api_route_has_in_path(route, p)) {
-        return unknown_fail(b, name, "there is no such query parameter");
+        return unknown_fail(b, name, PHRASE("request.unknown_parameter", "there is no such query parameter"));
     }
     return verb_bind_text(b, p, value);
 }
@@ -127,7 +132,7 @@ static void shown_members_drop(const struct api_route *route, const struct verb_
 
 static enum err body_refuse(const struct api_request *r, struct verb_binding *b, enum err e)
 {
-    const char *advice = verb_workbook_advice(b->def, r->body);
+    const struct phrase *advice = verb_workbook_advice(b->def, r->body);
     if (advice == NULL) {
         return e;
     }
@@ -145,7 +150,8 @@ static enum err body_bind(const struct api_request *r, struct verb_binding *b)
         return verb_bind_text(b, whole, r->body);
     }
     if (!api_route_has_members(r->route)) {
-        return verb_bind_fail(b, NULL, "this route accepts no body; pass its parameters in the query");
+        return verb_bind_fail(
+            b, NULL, PHRASE("request.no_body", "this route accepts no body; pass its parameters in the query"));
     }
     if (!type_is_json(r->content_type)) {
         return body_refuse(r, b, ERR_UNSUPPORTED);
@@ -172,7 +178,8 @@ static struct api_problem binding_problem(const struct verb_binding *b, enum err
         p = api_problem_of(API_MEDIA_TYPE);
     } else if (e == ERR_PROTOCOL) {
         p = api_problem_of(API_MALFORMED);
-        p.detail = "the body must be one JSON object in UTF-8, without NUL characters or duplicate members";
+        p.detail = PHRASE("request.bad_json",
+                          "the body must be one JSON object in UTF-8, without NUL characters or duplicate members");
     } else if (e == ERR_INVAL) {
         p = api_problem_of(b->unknown ? API_UNKNOWN_MEMBER : API_INVALID);
         p.detail = b->problem;

@@ -83,7 +83,8 @@ static const struct verb_def request = {
             "for any address",
     .params = request_params,
     .fields = request_cells,
-    .errors = {{ERR_THROTTLED, "too many links for password resets were requested; try again in a minute"}},
+    .errors = {{ERR_THROTTLED, PHRASE("link_client_rate",
+                                      "too many links for password resets were requested; try again in a minute")}},
     .run = request_run,
     .route = "POST /v1/recovery",
     .role = ROLE_ANYONE,
@@ -101,7 +102,7 @@ struct shown_link {
 static enum err link_refuse(struct verb *v)
 {
     verb_code(v, "link_invalid");
-    return verb_fail(v, ERR_AUTH, NULL, "the link has been used, or has expired");
+    return verb_fail(v, ERR_AUTH, NULL, CODED("sign_in.link", "the link has been used, or has expired"));
 }
 
 /* The browser may have somebody else's session, whose rights and audit log must play no part. */

@@ -11,20 +11,32 @@
 
 #define NOTES_BYTES_MAX (64 * 1024)
 
+static void notes_init(struct api_notes *notes)
+{
+    buf_init(&notes->texts, NOTES_BYTES_MAX);
+    buf_init(&notes->coded, API_ANSWER_BYTES_MAX);
+}
+
+static void notes_fini(struct api_notes *notes)
+{
+    buf_wipe(&notes->texts);
+    buf_wipe(&notes->coded);
+}
+
 void api_result_init(struct api_result *r)
 {
-    *r = (struct api_result){.json.out = &r->text};
+    *r = (struct api_result){.json = {.out = &r->text, .with_codes = true}};
     buf_init(&r->text, API_ANSWER_BYTES_MAX);
-    buf_init(&r->warnings, NOTES_BYTES_MAX);
-    buf_init(&r->sentences, NOTES_BYTES_MAX);
+    notes_init(&r->warnings);
+    notes_init(&r->sentences);
     (void)pthread_mutex_init(&r->lock, NULL);
 }
 
 void api_result_fini(struct api_result *r)
 {
     buf_wipe(&r->text);
-    buf_fini(&r->warnings);
-    buf_wipe(&r->sentences);
+    notes_fini(&r->warnings);
+    notes_fini(&r->sentences);
     (void)pthread_mutex_destroy(&r->lock);
 }
 
@@ -120,12 +132,22 @@ static void note_text(const struct verb_note *note, char out[API_NOTE_BYTES_MAX]
     command_clause_drop(out);
 }
 
-/* What does not fit is left out. */
-static void note_keep(struct buf *notes, const char *text)
+static enum err note_append(struct api_notes *notes, const struct verb_note *note, const char *text)
 {
-    const size_t before = notes->len;
-    if (buf_append_u8(notes, ',') != OK || verb_json_string(notes, slice_str(text)) != OK) {
-        buf_truncate(notes, before);
+    TRY(buf_append_u8(&notes->texts, ','));
+    TRY(verb_json_string(&notes->texts, slice_str(text)));
+    TRY(buf_append_u8(&notes->coded, ','));
+    return verb_json_phrase(&notes->coded, note->phrase, note->subject, text);
+}
+
+/* What does not fit is left out. */
+static void note_keep(struct api_notes *notes, const struct verb_note *note, const char *text)
+{
+    const size_t texts_before = notes->texts.len;
+    const size_t coded_before = notes->coded.len;
+    if (note_append(notes, note, text) != OK) {
+        buf_truncate(&notes->texts, texts_before);
+        buf_truncate(&notes->coded, coded_before);
     }
 }
 
@@ -156,13 +178,17 @@ static void note_gather(struct verb *v, const struct verb_note *note)
     const char *text = verb_wording(v, said, worded);
     pthread_mutex_lock(&r->lock);
     if (note->kind == NOTE_WARNING) {
-        note_keep(&r->warnings, text);
+        note_keep(&r->warnings, note, text);
         r->queued += note->queued;
         token_id_keep(r->tokens, note->token);
     } else if (note->kind == NOTE_SENTENCE || note->kind == NOTE_ADVICE) {
-        note_keep(&r->sentences, text);
+        note_keep(&r->sentences, note, text);
     } else {
-        snprintf(r->detail, sizeof(r->detail), "%.*s", (int)sizeof(r->detail) - 1, text);
+        phrase_reword(&r->detail, note->phrase, text);
+        r->subject[0] = '\0';
+        if (note->subject != NULL) {
+            snprintf(r->subject, sizeof(r->subject), "%s", note->subject);
+        }
         r->field = member_of(v, note->param);
     }
     pthread_mutex_unlock(&r->lock);
@@ -216,14 +242,22 @@ const struct verb_sink api_result_sink = {
 
 /* --- the answer --- */
 
-static enum err notes_add(struct api_answer *a, const char *name, const struct buf *notes)
+static enum err notes_list_add(struct api_answer *a, const char *name, const struct buf *elements)
 {
-    SCOPED_BUF(list, 2 * NOTES_BYTES_MAX);
-    if (notes->len == 0) {
+    SCOPED_BUF(list, API_ANSWER_BYTES_MAX);
+    TRY(buf_printf(&list, "[%.*s]", (int)elements->len - 1, (const char *)buf_slice(elements).p + 1));
+    return api_answer_add(a, name, buf_slice(&list));
+}
+
+static enum err notes_add(struct api_answer *a, const char *name, const struct api_notes *notes)
+{
+    char coded_name[32];
+    if (notes->texts.len == 0) {
         return OK;
     }
-    TRY(buf_printf(&list, "[%.*s]", (int)notes->len - 1, (const char *)buf_slice(notes).p + 1));
-    return api_answer_add(a, name, buf_slice(&list));
+    snprintf(coded_name, sizeof(coded_name), "%s" VERB_CODED_SUFFIX, name);
+    TRY(notes_list_add(a, name, &notes->texts));
+    return notes_list_add(a, coded_name, &notes->coded);
 }
 
 static enum err next_add(const struct api_result *r, const struct verb *v, struct api_answer *a)
@@ -306,8 +340,9 @@ static enum err failure_write(const struct api_result *r, const struct verb *v, 
 {
     struct api_problem p = failure_problem(v, outcome);
     const bool discreet = verb_is_scoped(v) && ((p.status >= 500 && v->code == NULL) || v->reported == ERR_UNSUPPORTED);
-    if (r->detail[0] != '\0' && !discreet) {
-        p.detail = r->detail;
+    if (!phrase_buf_is_empty(&r->detail) && !discreet) {
+        p.detail = phrase_in(&r->detail);
+        p.subject = r->subject;
         p.field = r->field;
     }
     api_answer_problem(a, p);

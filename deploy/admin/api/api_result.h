@@ -8,6 +8,12 @@
 
 #define API_NOTE_BYTES_MAX 1024
 
+/* Two lists of the same length, in which each element stands behind a comma. */
+struct api_notes {
+    struct buf texts; /* JSON strings */
+    struct buf coded; /* JSON objects */
+};
+
 struct api_result {
     struct buf text; /* the result's JSON, or its document */
     struct verb_json json;
@@ -18,10 +24,11 @@ struct api_result {
     uint64_t skip, limit;             /* as in struct api_params */
     uint64_t rows;                    /* that the verb has given */
 
-    pthread_mutex_t lock;            /* of the rest */
-    struct buf warnings;             /* JSON strings, each behind a comma */
-    struct buf sentences;            /* likewise */
-    char detail[API_NOTE_BYTES_MAX]; /* of the last failure */
+    pthread_mutex_t lock; /* of the rest */
+    struct api_notes warnings;
+    struct api_notes sentences;
+    struct phrase_buf detail; /* of the last failure */
+    char subject[API_NOTE_BYTES_MAX];
     const char *field;
     struct {
         char what[64]; /* empty: the verb has told of none */

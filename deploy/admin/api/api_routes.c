@@ -2,6 +2,7 @@
 
 #include "deploy/admin/verbs/context/param.h"
 #include "deploy/admin/verbs/json/binding.h"
+#include "deploy/admin/verbs/json/writer.h"
 #include "proto/base/explain.h"
 #include "proto/base/piece.h"
 
@@ -43,6 +44,12 @@ static bool name_is_within(const char *name, const char *member)
     return slice_eq_str(piece_cut(&rest, '.'), member);
 }
 
+static bool is_code_of(const struct verb_cell *cell, const char *member)
+{
+    const size_t n = strlen(cell->name);
+    return cell->coded && strncmp(member, cell->name, n) == 0 && strcmp(member + n, VERB_CODED_SUFFIX) == 0;
+}
+
 bool api_route_only_shows(const struct api_route *r, const char *member)
 {
     for (const struct verb_param *p = r->def->params; p != NULL && p->name != NULL; p++) {
@@ -51,7 +58,7 @@ bool api_route_only_shows(const struct api_route *r, const char *member)
         }
     }
     for (const struct verb_cell *cell = r->shown; cell != NULL && cell->name != NULL; cell++) {
-        if (name_is_within(cell->name, member)) {
+        if (name_is_within(cell->name, member) || is_code_of(cell, member)) {
             return true;
         }
     }

@@ -5,6 +5,7 @@
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/context/wording.h"
 #include "deploy/admin/verbs/json/binding.h"
+#include "deploy/admin/verbs/json/writer.h"
 #include "proto/base/piece.h"
 
 #define NAME_BYTES 128
@@ -222,6 +223,11 @@ json_t *api_schema_of_cells(const struct verb_cell *cells)
         }
         help_add(member, cell->help, units[cell->type]);
         api_schema_add(object, cell->name, member);
+        if (cell->coded) {
+            char name[64];
+            snprintf(name, sizeof(name), "%s" VERB_CODED_SUFFIX, cell->name);
+            api_schema_add(object, name, json_pack("{s:s}", "$ref", API_SCHEMA_CODED));
+        }
     }
     return object;
 }

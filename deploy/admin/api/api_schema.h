@@ -6,6 +6,8 @@
 
 #include "deploy/admin/api/api_routes.h"
 
+#define API_SCHEMA_CODED "#/components/schemas/Coded"
+
 json_t *api_schema_of_param(const struct verb_def *def, const struct verb_param *p);
 /* The object that has the parameters which are not in the path. NULL: there are none. */
 json_t *api_schema_of_body(const struct api_route *r);

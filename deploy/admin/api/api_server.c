@@ -179,8 +179,9 @@ static enum err stranger_admit(struct visit *t, uint64_t credentials)
     }
     if (e == ERR_PERM) {
         api_answer_fail(&t->answer, API_FORBIDDEN,
-                        "a request that makes a change and is authenticated by cookie requires the header "
-                        "field " API_AUTH_CONSOLE_FIELD);
+                        PHRASE("request.console_header",
+                               "a request that makes a change and is authenticated by cookie requires the header "
+                               "field " API_AUTH_CONSOLE_FIELD));
         return ERR_PERM;
     }
     api_answer_fail(&t->answer, t->call->identity.refusal, NULL);
@@ -332,7 +333,9 @@ static enum err visit_run(struct visit *t)
     }
     TRY(visit_identify(t));
     if (t->call->work_bytes > API_QUEUE_WORK_BYTES_MAX) {
-        api_answer_fail(&t->answer, API_TOO_LARGE, "the body has too many values: parsing it would take over 64 MiB");
+        api_answer_fail(
+            &t->answer, API_TOO_LARGE,
+            PHRASE("request.many_values", "the body has too many values: parsing it would take over 64 MiB"));
         return ERR_LIMIT;
     }
     if ((t->route->def->traits & VERB_LONG) != 0) {
@@ -424,7 +427,8 @@ static enum err upload_admit(struct visit *t)
         return ERR_NOTFOUND;
     }
     if (t->route->def->role == ROLE_ANYONE) {
-        api_answer_fail(&t->answer, API_TOO_LARGE, "this route requires a Content-Length of at most 16384 bytes");
+        api_answer_fail(&t->answer, API_TOO_LARGE,
+                        PHRASE("request.length", "this route requires a Content-Length of at most 16384 bytes"));
         return ERR_LIMIT;
     }
     if (!api_clients_recall(t->api->clients, credentials_of(&t->x->request), &t->client)) {
@@ -452,6 +456,7 @@ static enum err api_admit(struct http_exchange *x)
 static enum err api_refuse(struct http_exchange *x, unsigned status, const char *why)
 {
     SCOPED(visit_fini) struct visit t = {0};
+    struct phrase_buf said;
     struct api_problem p = api_problem_of(API_MALFORMED);
     if (status == 413 || status == 414 || status == 431) {
         p = api_problem_of(API_TOO_LARGE);
@@ -461,7 +466,8 @@ static enum err api_refuse(struct http_exchange *x, unsigned status, const char 
         p = api_problem_of(API_UNAVAILABLE);
     }
     visit_init(&t, x);
-    api_answer_problem(&t.answer, (struct api_problem){status, p.code, why, NULL});
+    api_answer_problem(&t.answer,
+                       (struct api_problem){status, p.code, phrase_of_text(&said, "http.refused", slice_str(why))});
     return visit_answer(&t, OK);
 }
 

@@ -118,12 +118,14 @@ static enum err login_refuse(struct verb *v)
 {
     if (verb_given(v, "link")) {
         verb_code(v, "link_invalid");
-        return verb_fail(v, ERR_AUTH, NULL, "the link has been used, or has expired");
+        return verb_fail(v, ERR_AUTH, NULL, CODED("sign_in.link", "the link has been used, or has expired"));
     }
     verb_code(v, "login_failed");
-    return verb_fail(v, ERR_AUTH, NULL,
-                     "the sign-in was refused; if the address and the password are right, the account is disabled or "
-                     "suspended, or may not sign in here from your network");
+    return verb_fail(
+        v, ERR_AUTH, NULL,
+        CODED("sign_in.wrong",
+              "the sign-in was refused; if the address and the password are right, the account is disabled or "
+              "suspended, or may not sign in here from your network"));
 }
 
 /* Writes the session, and makes its holder the caller. */
@@ -222,7 +224,8 @@ static enum err login_by_password(struct verb *v)
     TRY(verb_secret(v, "password", &password));
     enum err e = api_identity_log_in(v, verb_text(v, "address"), password, &user);
     if (e == ERR_THROTTLED) {
-        return verb_fail(v, e, NULL, "too many wrong passwords; try again in a minute");
+        return verb_fail(v, e, NULL,
+                         CODED("sign_in.many_passwords", "too many wrong passwords; try again in a minute"));
     }
     TRY(e);
     bool needs_code;
@@ -271,7 +274,8 @@ static enum err logout_run(struct verb *v)
     struct api_identity *id = api_identity_of(v);
     if (id->bearer.token->kind != PB__TOKEN_KIND__TOKEN_SESSION) {
         return verb_refuse(v, NULL,
-                           "only a console session can sign out; to revoke a token, use DELETE /v1/tokens/{id}");
+                           CODED("sign_in.no_session",
+                                 "only a console session can sign out; to revoke a token, use DELETE /v1/tokens/{id}"));
     }
     enum err e = verb_token_remove(v, id->bearer.token->id);
     if (e != ERR_NOTFOUND) {
@@ -328,7 +332,8 @@ static enum err own_mailbox_require(struct verb *v, const char **out)
     *out = own_mailbox(t);
     if ((*out)[0] == '\0' ||
         (t->role == PB__TOKEN_ROLE__TOKEN_USER && (t->read_only || verb_principal(v)->suspended))) {
-        return verb_fail(v, ERR_PERM, NULL, "to do this, you must sign in with a mailbox's password");
+        return verb_fail(v, ERR_PERM, NULL,
+                         CODED("sign_in.needs_password", "to do this, you must sign in with a mailbox's password"));
     }
     return verb_administrator_guard(v, NULL, *out);
 }
@@ -431,7 +436,7 @@ static const struct verb_def totp_confirm = {
     .help =
         "confirm the new TOTP secret with a code; signing in then requires a code, and the caller's other sessions end",
     .params = code_params,
-    .missing = "no authenticator secret is waiting to be confirmed",
+    .missing = PHRASE("sign_in.no_pending_secret", "no authenticator secret is waiting to be confirmed"),
     .run = totp_confirm_run,
     .route = "POST /v1/me/totp/confirm",
     .role = ROLE_USER,
@@ -442,7 +447,7 @@ static const struct verb_def totp_drop = {
     .name = "me totp remove",
     .help = "remove the caller's authenticator, so that signing in requires only the password",
     .params = api_sign_in_password_params,
-    .missing = "you have no authenticator for two-factor sign-in",
+    .missing = PHRASE("sign_in.no_authenticator", "you have no authenticator for two-factor sign-in"),
     .run = totp_drop_run,
     .route = "POST /v1/me/totp/remove",
     .role = ROLE_USER,
@@ -454,7 +459,7 @@ static const struct verb_def totp_recovery = {
     .help = "create ten recovery codes for signing in without the authenticator; earlier recovery codes stop working",
     .params = api_sign_in_password_params,
     .fields = recovery_cells,
-    .missing = "you have no authenticator for two-factor sign-in",
+    .missing = PHRASE("sign_in.no_authenticator", "you have no authenticator for two-factor sign-in"),
     .run = totp_recovery_run,
     .route = "POST /v1/me/totp/recovery-codes",
     .role = ROLE_USER,
@@ -465,7 +470,7 @@ static const struct verb_def totp_restrict = {
     .name = "me totp restrict",
     .help = "restrict the caller's mail programs to application passwords, or lift that restriction",
     .params = restrict_params,
-    .missing = "you have no authenticator for two-factor sign-in",
+    .missing = PHRASE("sign_in.no_authenticator", "you have no authenticator for two-factor sign-in"),
     .run = totp_restrict_run,
     .route = "POST /v1/me/totp/restrict",
     .role = ROLE_USER,

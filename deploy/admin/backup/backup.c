@@ -12,7 +12,7 @@
 enum err backup_rate_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
 {
     if (config_bytes_parse(text, out_bytes) != OK) {
-        return verb_misuse(v, p->name, VERB_BAD_SIZE);
+        return verb_misuse(v, p->name, "%p", NESTED(VERB_BAD_SIZE));
     }
     return OK;
 }

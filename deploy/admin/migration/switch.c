@@ -74,7 +74,7 @@ static void account_partners_find(struct run_worker *w, size_t i, void *user)
     if (j.account->state.remote) {
         partners_find(&s->partners, &j);
     } else if (j.ref.id.v == 0) {
-        job_problem(&j, VERB_NO_USER);
+        job_problem(&j, "%s", phrase_text(VERB_NO_USER));
     } else if (j.account->state.frozen) {
         freeze_release(&j);
     } else if (!selection_has_source(&j.account->state)) {

@@ -11,7 +11,6 @@
 
 #define BATCH_MS 2000    /* no attempt begins later */
 #define LEASE_TIMEOUTS 3 /* for the batch, and for its last attempt's handshake and answer */
-#define WHY_BYTES_MAX 1024
 
 #define ATTEMPTS_METRIC(var, result)                                                                                   \
     METRIC_COUNTER_L(var, "pillarbox_webhook_attempts_total",                                                          \
@@ -56,7 +55,7 @@ static void attempt_count(struct batch *b, const Pb__WebhookAttempt *a)
 /* Adds the attempt to the report. An error means that there was no answer, or that the receiver is overloaded. */
 static enum err attempt_make(struct batch *b, const Pb__WebhookDelivery *d)
 {
-    SCOPED_BUF(why, WHY_BYTES_MAX);
+    struct phrase_buf why = {};
     struct webhook_answer answer = {.status = 0};
     Pb__WebhookAttempt *a = arena_alloc(&b->verb->arena, sizeof(*a));
     TRY_ALLOC(a);
@@ -71,8 +70,13 @@ static enum err attempt_make(struct batch *b, const Pb__WebhookDelivery *d)
         return ERR_SHUTDOWN;
     }
     if (e != OK) {
-        const struct slice text = why.len > 0 ? buf_slice(&why) : slice_str(err_text(e));
-        a->error = arena_slice_str(&b->verb->arena, slice_sub(text, 0, WEBHOOK_ERROR_BYTES_MAX));
+        const struct phrase *reason = phrase_of_error(e);
+        if (!phrase_buf_is_empty(&why)) {
+            reason = phrase_new(&b->verb->arena, "%p", NESTED(phrase_in(&why)));
+        }
+        a->error_phrase = (ProtobufCBinaryData){phrase_bytes(reason).n, (uint8_t *)(uintptr_t)reason};
+        a->error =
+            arena_slice_str(&b->verb->arena, slice_sub(slice_str(phrase_text(reason)), 0, WEBHOOK_ERROR_BYTES_MAX));
         TRY_ALLOC(a->error);
     }
     a->http_status = answer.status;

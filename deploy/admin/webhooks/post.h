@@ -3,6 +3,7 @@
 
 #include "proto/base/networks.h"
 #include "frontend/net/dial.h"
+#include "proto/base/phrase.h"
 #include "proto/schema/webhook.pb-c.h"
 
 /* What all webhooks of a process share. */
@@ -23,4 +24,4 @@ struct webhook_answer {
 /* OK with any final status; other errors have their reason in why. *io_dial is NULL, or the connection that an earlier
  * call has left for the same URL. The caller frees the last one. */
 MUST_CHECK enum err webhook_post(const struct webhook_client *c, const Pb__Webhook *w, const Pb__WebhookEvent *event,
-                                 struct dial **io_dial, struct webhook_answer *out, struct buf *why);
+                                 struct dial **io_dial, struct webhook_answer *out, struct phrase_buf *why);

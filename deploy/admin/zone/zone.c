@@ -57,7 +57,8 @@ static bool is_operators(const struct zone *z, const struct zone_record *r)
 }
 
 /* The note for this reader. */
-static const char *note_for(const struct zone *z, const char *operators, const char *customers)
+static const struct phrase *note_for(const struct zone *z, const struct phrase *operators,
+                                     const struct phrase *customers)
 {
     if (z->facts->for_customer) {
         return customers;
@@ -99,18 +100,20 @@ static enum err add_claim(struct zone *z, struct arena *a)
         return OK;
     }
     TRY(zone_claim_record(z->facts->domain, z->facts->claim_token, a, &r));
-    r.note = "the domain is pending until this record proves ownership. The record may be deleted afterwards.";
+    r.note = PHRASE("dns.claim",
+                    "the domain is pending until this record proves ownership. The record may be deleted afterwards.");
     return add(z, r);
 }
 
 static enum err add_address(struct zone *z, struct arena *a)
 {
     struct zone_record r = {.purpose = ZONE_ADDRESS, .name = z->facts->host, .type = DNS_A};
-    TRY(keep(arena_printf(a,
-                          "the public IP addresses of %s are not known to this server. Publish A and AAAA records, and "
-                          "a PTR record for each address.",
-                          r.name),
-             &r.note));
+    r.note =
+        phrase_new(a,
+                   CODED("dns.addresses host",
+                         "the public IP addresses of %s are not known to this server. Publish A and AAAA records, and "
+                         "a PTR record for each address."),
+                   r.name);
     return add(z, r);
 }
 
@@ -118,14 +121,21 @@ static enum err add_mx(struct zone *z)
 {
     struct zone_record r = {.purpose = ZONE_MX, .name = z->facts->domain, .type = DNS_MX, .preference = MX_PREFERENCE};
     if (z->facts->n_mx == 0) {
-        r.note = z->facts->public_ports
-                     ? "public.ports does not list smtp. Use --mx to name the servers that receive the domain's mail."
-                     : "smtp.listen is off. Use --mx to name the servers that receive the domain's mail.";
+        r.note =
+            z->facts->public_ports
+                ? PHRASE(
+                      "dns.no_public_smtp",
+                      "public.ports does not list smtp. Use --mx to name the servers that receive the domain's mail.")
+                : PHRASE("dns.smtp_off",
+                         "smtp.listen is off. Use --mx to name the servers that receive the domain's mail.");
         return add(z, r);
     }
     if (z->facts->mx_needs_mapping) {
-        r.note = note_for(z, "before you publish this, make sure that the host's public port 25 leads to smtp.listen.",
-                          NULL);
+        r.note =
+            note_for(z,
+                     PHRASE("dns.smtp_port",
+                            "before you publish this, make sure that the host's public port 25 leads to smtp.listen."),
+                     NULL);
     }
     for (size_t i = 0; i < z->facts->n_mx; i++) {
         r.value = z->facts->mx[i];
@@ -139,23 +149,26 @@ static enum err add_spf(struct zone *z, struct arena *a)
 {
     struct zone_record r = {.purpose = ZONE_SPF, .name = z->facts->domain, .type = DNS_TXT};
     if (z->facts->for_customer && (z->facts->spf_unknown != NULL || z->facts->spf_sources_unknown)) {
-        r.note = "ask your provider for this record.";
+        r.note = PHRASE("dns.ask", "ask your provider for this record.");
         return add(z, r);
     }
     if (z->facts->spf_unknown != NULL) { /* a record without the smarthost would do harm */
-        TRY(keep(arena_printf(a,
-                              "outgoing mail is relayed through %s. Add the SPF term that its operator specifies, as "
-                              "in --spf include:NAME.",
-                              z->facts->spf_unknown),
-                 &r.note));
+        r.note =
+            phrase_new(a,
+                       CODED("dns.relay_term host",
+                             "outgoing mail is relayed through %s. Add the SPF term that its operator specifies, as "
+                             "in --spf include:NAME."),
+                       z->facts->spf_unknown);
         return add(z, r);
     }
     if (z->facts->spf_sources_unknown) {
-        r.note = "set public.spf to the IP addresses from which mail is sent, as in ip4:192.0.2.7.";
+        r.note = PHRASE("dns.spf_sources_hint",
+                        "set public.spf to the IP addresses from which mail is sent, as in ip4:192.0.2.7.");
         return add(z, r);
     }
     TRY(keep(arena_printf(a, "v=spf1 %s ~all", z->facts->spf_terms), &r.value));
-    r.note = "a domain must have only one SPF record. If it has one already, add these terms to that record.";
+    r.note = PHRASE("dns.spf_merge",
+                    "a domain must have only one SPF record. If it has one already, add these terms to that record.");
     return add(z, r);
 }
 
@@ -179,17 +192,19 @@ static enum err add_key(struct zone *z, struct arena *a, const Pb__DkimKey *key)
     TRY(zone_dkim_record(z->facts->domain, key, a, &r));
     switch (dkim_state_of(key, z->facts->now_s)) {
     case DKIM_PENDING:
-        r.note = note_for(z, "a new key. Once it is published, run `pillarbox ctl dkim activate` to sign with it.",
-                          "a new key. When it is published, activate it.");
+        r.note = note_for(z,
+                          PHRASE("dns.key_new_hint",
+                                 "a new key. Once it is published, run `pillarbox ctl dkim activate` to sign with it."),
+                          PHRASE("dns.key_new", "a new key. When it is published, activate it."));
         break;
     case DKIM_SIGNING:
         break;
     case DKIM_RETIRED:
-        r.note = "an old key. Mail that it signed may still be in transit.";
+        r.note = PHRASE("dns.key_old", "an old key. Mail that it signed may still be in transit.");
         break;
     case DKIM_EXPIRED:
         r.value = NULL;
-        TRY(keep(arena_printf(a, "%s has expired. Delete its record.", key->selector), &r.note));
+        r.note = phrase_new(a, CODED("dns.key_expired name", "%s has expired. Delete its record."), key->selector);
         break;
     }
     return add(z, r);
@@ -205,37 +220,43 @@ static enum err add_dkim(struct zone *z, struct arena *a)
     if (dkim_ring_count(f->ring, DKIM_SIGNING, f->now_s) + dkim_ring_count(f->ring, DKIM_PENDING, f->now_s) > 0) {
         return OK;
     }
-    TRY(keep(
-        arena_printf(a, "the domain's mail is not signed. `pillarbox ctl dkim rotate %s` creates keys.", f->domain),
-        &none.note));
-    none.note = note_for(z, none.note, "the domain's mail is not signed, since it has no keys.");
+    none.note = phrase_new(
+        a,
+        CODED("dns.unsigned_hint _", "the domain's mail is not signed. `pillarbox ctl dkim rotate %s` creates keys."),
+        f->domain);
+    none.note =
+        note_for(z, none.note, PHRASE("dns.unsigned", "the domain's mail is not signed, since it has no keys."));
     return add_below(z, a, "_domainkey", none);
 }
 
 static enum err add_dmarc(struct zone *z, struct arena *a)
 {
     struct zone_record r = {.purpose = ZONE_DMARC, .type = DNS_TXT, .value = "v=DMARC1; p=none"};
-    r.note = "this record requests no reports, because neither dmarc-reports nor postmaster receives mail.";
+    r.note = PHRASE("dns.dmarc_no_reports",
+                    "this record requests no reports, because neither dmarc-reports nor postmaster receives mail.");
     if (z->facts->dmarc_reports != NULL) {
         TRY(keep(arena_printf(a, "%s; rua=mailto:%s", r.value, z->facts->dmarc_reports), &r.value));
-        r.note = "change to p=quarantine or p=reject when the reports show that all of the domain's mail passes.";
+        r.note =
+            PHRASE("dns.dmarc_tighten",
+                   "change to p=quarantine or p=reject when the reports show that all of the domain's mail passes.");
     }
     return add_below(z, a, "_dmarc", r);
 }
 
 /* Why the domain must not announce our policy; NULL: it may. */
-static const char *sts_obstacle(const struct zone_facts *f)
+static const struct phrase *sts_obstacle(const struct zone_facts *f)
 {
     const struct sts_policy policy = {.text = slice_str(f->sts_policy)};
     bool covered = f->n_mx > 0;
     if (f->sts_policy == NULL) {
-        return "This server serves no MTA-STS policy over HTTPS.";
+        return PHRASE("dns.no_policy", "This server serves no MTA-STS policy over HTTPS.");
     }
     for (size_t i = 0; i < f->n_mx; i++) {
         covered = covered && sts_policy_covers(&policy, f->mx[i]);
     }
     if (!covered) {
-        return "the MTA-STS policy does not name this domain's MX hosts. It names the hosts in public.mx.";
+        return PHRASE("dns.other_hosts",
+                      "the MTA-STS policy does not name this domain's MX hosts. It names the hosts in public.mx.");
     }
     return NULL;
 }
@@ -246,7 +267,7 @@ static enum err add_sts(struct zone *z, struct arena *a)
     const struct slice policy = slice_str(z->facts->sts_policy);
     struct zone_record id = {.purpose = ZONE_MTA_STS, .type = DNS_TXT, .note = sts_obstacle(z->facts)};
     if (id.note == NULL) {
-        id.note = "publish the TXT record last, and again when its id has changed.";
+        id.note = PHRASE("dns.sts_order", "publish the TXT record last, and again when its id has changed.");
         const struct zone_record host = {
             .purpose = ZONE_MTA_STS, .type = DNS_CNAME, .value = z->facts->host, .note = id.note};
         TRY(add_below(z, a, "mta-sts", host));
@@ -261,7 +282,9 @@ static enum err add_tls_reports(struct zone *z, struct arena *a)
     if (z->facts->tls_reports != NULL) {
         TRY(keep(arena_printf(a, "v=TLSRPTv1; rua=mailto:%s", z->facts->tls_reports), &reports.value));
     } else {
-        reports.note = "there is no address for TLS reports, because neither tls-reports nor postmaster receives mail.";
+        reports.note =
+            PHRASE("dns.no_reports",
+                   "there is no address for TLS reports, because neither tls-reports nor postmaster receives mail.");
     }
     return add_below(z, a, "_smtp._tls", reports);
 }
@@ -275,15 +298,18 @@ static enum err add_service(struct zone *z, struct arena *a, size_t service)
                             .port = z->facts->ports[service]};
     if (r.port == 0) {
         r.value = NULL;
-        r.note =
-            z->facts->public_ports
-                ? "SRV records of services that public.ports does not list."
-                : "SRV records of listeners that are off or on loopback only. Behind a proxy, add --standard-ports.";
+        r.note = z->facts->public_ports
+                     ? PHRASE("dns.srv_unlisted", "SRV records of services that public.ports does not list.")
+                     : PHRASE("dns.srv_off", "SRV records of listeners that are off or on loopback only. Behind a "
+                                             "proxy, add --standard-ports.");
     } else if (z->facts->standard_ports) {
         r.port = zone_services[service].standard_port;
     } else if (!z->facts->public_ports && r.port != zone_services[service].standard_port) {
         r.note = note_for(
-            z, "these are the listeners' own ports. If the standard ports are mapped to them, add --standard-ports.",
+            z,
+            PHRASE(
+                "dns.own_ports",
+                "these are the listeners' own ports. If the standard ports are mapped to them, add --standard-ports."),
             NULL);
     }
     return add_below(z, a, zone_services[service].label, r);
@@ -296,11 +322,14 @@ static enum err add_autoconfig(struct zone *z, struct arena *a)
         TRY(add_service(z, a, i));
     }
     if (z->facts->sts_policy == NULL) {
-        r.note = "This server serves no autoconfig or autodiscover XML.";
+        r.note = PHRASE("dns.no_autoconfig", "This server serves no autoconfig or autodiscover XML.");
         return add_below(z, a, "autoconfig", r);
     }
     r.value = z->facts->host;
-    r.note = note_for(z, "the host's public port 443 must lead to https.listen, or to a proxy for http.listen.", NULL);
+    r.note = note_for(z,
+                      PHRASE("dns.https_port",
+                             "the host's public port 443 must lead to https.listen, or to a proxy for http.listen."),
+                      NULL);
     TRY(add_below(z, a, "autoconfig", r));
     TRY(add_below(z, a, "autodiscover", r));
     r.type = DNS_SRV;

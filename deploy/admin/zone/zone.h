@@ -4,6 +4,7 @@
 
 #include "frontend/dns/dns_answer.h"
 #include "proto/base/buf.h"
+#include "proto/base/phrase.h"
 #include "proto/schema/setting.pb-c.h"
 
 #define ZONE_MX_MAX 16
@@ -74,7 +75,7 @@ struct zone_record {
     const char *value; /* a text or a host. NULL: the record is left out, and the note says why */
     uint16_t preference;
     uint16_t port;
-    const char *note; /* may be NULL */
+    const struct phrase *note; /* may be NULL */
 };
 
 struct zone {

@@ -13,6 +13,7 @@ struct check {
     const struct zone_facts *facts;
     const struct zone_record *record;
     struct zone_verdict verdict;
+    char further_hosts[380];
 };
 
 /* The first of the worst findings is the verdict. */
@@ -21,7 +22,7 @@ __attribute__((format(printf, 3, 4))) static void found(struct check *c, enum zo
     if (status > c->verdict.status) {
         va_list args;
         va_start(args, fmt);
-        vsnprintf(c->verdict.why, sizeof(c->verdict.why), fmt, args);
+        phrase_vformat(&c->verdict.why, fmt, args);
         va_end(args);
         c->verdict.status = status;
     }
@@ -53,9 +54,10 @@ static enum err check_target(struct check *c, struct dns_answer *out)
         }
     }
     if (!ours && c->record->type == DNS_SRV) {
-        found(c, ZONE_WRONG, "the record does not point to port %u of %s", c->record->port, c->record->value);
+        found(c, ZONE_WRONG, CODED("dns.port port host", "the record does not point to port %u of %s"), c->record->port,
+              c->record->value);
     } else if (!ours) {
-        found(c, ZONE_WRONG, "the record does not point to %s", c->record->value);
+        found(c, ZONE_WRONG, CODED("dns.target host", "the record does not point to %s"), c->record->value);
     }
     return OK;
 }
@@ -67,7 +69,7 @@ static enum err check_cname(struct check *c)
     TRY(check_address(c));
     TRY(zone_dns_same_host(c->dns, slice_str(c->record->name), c->record->value, &ours));
     if (!ours) {
-        found(c, ZONE_WRONG, "the record does not point to %s", c->record->value);
+        found(c, ZONE_WRONG, CODED("dns.target host", "the record does not point to %s"), c->record->value);
     }
     return OK;
 }
@@ -96,13 +98,11 @@ static void printable_append(char *io, size_t bytes, struct slice text)
 
 static void further_mx_remark(struct check *c, struct slice host)
 {
-    char *why = c->verdict.why;
-    const char *before = ", ";
-    if (why[0] == '\0') {
-        before = "mail may also go to ";
+    if (c->further_hosts[0] != '\0') {
+        printable_append(c->further_hosts, sizeof(c->further_hosts), slice_str(", "));
     }
-    printable_append(why, sizeof(c->verdict.why), slice_str(before));
-    printable_append(why, sizeof(c->verdict.why), host);
+    printable_append(c->further_hosts, sizeof(c->further_hosts), host);
+    phrase_format(&c->verdict.why, CODED("dns.also hosts", "mail may also go to %s"), c->further_hosts);
 }
 
 /* Other hosts may stand behind ours, as backups. Often they are those of an earlier provider, so they are named. */
@@ -114,7 +114,7 @@ static enum err check_mx(struct check *c)
     TRY(check_target(c, &mx));
     TRY(zone_dns_addresses(c->dns, slice_str(c->record->value), &addresses));
     if (addresses.n == 0) {
-        found(c, ZONE_WRONG, "%s has no address", c->record->value);
+        found(c, ZONE_WRONG, CODED("dns.no_address host", "%s has no address"), c->record->value);
     }
     for (size_t i = 0; i < mx.n_records; i++) {
         first = u32_min(first, mx.records[i].preference);
@@ -133,10 +133,12 @@ static enum err check_mx(struct check *c)
                 further_mx_remark(c, mx.records[i].data);
             }
         } else if (!fine && c->facts->for_customer) {
-            found(c, ZONE_WRONG, "mail goes to %s", mx.records[i].data.p);
+            found(c, ZONE_WRONG, CODED("dns.elsewhere host", "mail goes to %s"), mx.records[i].data.p);
         } else if (!fine) {
-            found(c, ZONE_WRONG, "mail goes to %s; if that is intended, list all MX hosts with --mx",
-                  mx.records[i].data.p);
+            found(
+                c, ZONE_WRONG,
+                CODED("dns.elsewhere_meant host", "mail goes to %s; if that is intended, list all MX hosts with --mx"),
+                mx.records[i].data.p);
         }
     }
     return OK;
@@ -146,10 +148,10 @@ static enum err check_mx(struct check *c)
 
 static enum err evaluate(struct check *c, const struct spf_term *sender, struct zone_spf_result *out)
 {
-    const char *why;
+    const struct phrase *why;
     enum err e = zone_spf_evaluate(c->dns, c->record->name, sender, out, &why);
     if (e == ERR_PROTOCOL) {
-        found(c, ZONE_WRONG, "%s", why);
+        found(c, ZONE_WRONG, "%p", NESTED(why));
     }
     return e;
 }
@@ -159,10 +161,12 @@ static enum err check_sender(struct check *c, struct spf_term sender, struct sli
     struct zone_spf_result result;
     TRY(evaluate(c, &sender, &result));
     if (!result.pass && result.unsure) {
-        found(c, ZONE_UNKNOWN, "whether the SPF record covers %.*s depends on a macro, or on a `ptr` or `exists` term",
+        found(c, ZONE_UNKNOWN,
+              CODED("dns.macro host",
+                    "whether the SPF record covers %.*s depends on a macro, or on a `ptr` or `exists` term"),
               (int)text.n, text.p);
     } else if (!result.pass) {
-        found(c, ZONE_WRONG, "the SPF record does not cover %.*s", (int)text.n, text.p);
+        found(c, ZONE_WRONG, CODED("dns.uncovered host", "the SPF record does not cover %.*s"), (int)text.n, text.p);
     }
     return OK;
 }
@@ -177,7 +181,7 @@ static enum err check_spf_term(struct check *c, struct slice text)
     }
     TRY(zone_dns_addresses(c->dns, term.domain, &all));
     if (all.n == 0) {
-        found(c, ZONE_WRONG, "%.*s has no address", (int)term.domain.n, term.domain.p);
+        found(c, ZONE_WRONG, CODED("dns.no_address host", "%.*s has no address"), (int)term.domain.n, term.domain.p);
     }
     for (size_t i = 0; i < all.n; i++) {
         TRY(check_sender(c, zone_spf_sender(all.list[i]), text));
@@ -190,17 +194,18 @@ static enum err check_spf(struct check *c)
     struct zone_spf_result stranger;
     TRY(evaluate(c, &(struct spf_term){.kind = SPF_ALL}, &stranger));
     if (stranger.pass) {
-        found(c, ZONE_WRONG, "the SPF record allows any server to send mail for the domain");
+        found(c, ZONE_WRONG, CODED("dns.everybody", "the SPF record allows any server to send mail for the domain"));
     }
     for (struct slice rest = slice_str(c->facts->spf_terms); rest.n > 0;) {
         TRY(check_spf_term(c, piece_take(&rest, ' ')));
     }
     if (c->facts->spf_unknown != NULL) {
-        found(c, ZONE_UNKNOWN, "outgoing mail is relayed through %s; specify its SPF term with --spf",
+        found(c, ZONE_UNKNOWN,
+              CODED("dns.spf_relay host", "outgoing mail is relayed through %s; specify its SPF term with --spf"),
               c->facts->spf_unknown);
     }
     if (c->facts->spf_sources_unknown) {
-        found(c, ZONE_UNKNOWN, "set public.spf to the IP addresses from which mail is sent");
+        found(c, ZONE_UNKNOWN, CODED("dns.spf_sources", "set public.spf to the IP addresses from which mail is sent"));
     }
     return OK;
 }
@@ -261,19 +266,19 @@ static enum err check_dkim(struct check *c)
     TRY(zone_dns_text(c->dns, slice_str(c->record->name), is_dkim, &text));
     struct slice services = tag(text, "s", "*");
     if (!same_base64(tag(text, "p", ""), tag(ours, "p", ""))) {
-        found(c, ZONE_WRONG, "p= contains a different key, or is truncated");
+        found(c, ZONE_WRONG, CODED("dns.other_key", "p= contains a different key, or is truncated"));
     }
     if (tag(text, "v", "").n > 0 && !has_version(text, "DKIM1")) {
-        found(c, ZONE_WRONG, "the DKIM record must begin with v=DKIM1");
+        found(c, ZONE_WRONG, CODED("dns.dkim_version", "the DKIM record must begin with v=DKIM1"));
     }
     if (!slice_ieq(tag(text, "k", "rsa"), tag(ours, "k", ""))) {
-        found(c, ZONE_WRONG, "k= does not name the key's type");
+        found(c, ZONE_WRONG, CODED("dns.dkim_type", "k= does not name the key's type"));
     }
     if (!has_item(tag(text, "h", "sha256"), slice_str("sha256"))) {
-        found(c, ZONE_WRONG, "h= does not allow sha256");
+        found(c, ZONE_WRONG, CODED("dns.dkim_hash", "h= does not allow sha256"));
     }
     if (!has_item(services, slice_str("*")) && !has_item(services, slice_str("email"))) {
-        found(c, ZONE_WRONG, "s= does not allow email");
+        found(c, ZONE_WRONG, CODED("dns.dkim_service", "s= does not allow email"));
     }
     return OK;
 }
@@ -302,7 +307,7 @@ static enum err check_dmarc(struct check *c)
     struct slice text;
     TRY(find_dmarc(c, &text));
     if (!has_item(slice_str("none:quarantine:reject"), tag(text, "p", ""))) {
-        found(c, ZONE_WRONG, "p= must be none, quarantine or reject");
+        found(c, ZONE_WRONG, CODED("dns.dmarc_policy", "p= must be none, quarantine or reject"));
     }
     return OK;
 }
@@ -318,7 +323,7 @@ static enum err check_tls_rpt(struct check *c)
     TRY(zone_dns_text(c->dns, slice_str(c->record->name), is_tls_rpt, &text));
     struct slice rua = tag(text, "rua", "");
     if (!slice_istarts_with(rua, "mailto:") && !slice_istarts_with(rua, "https://")) {
-        found(c, ZONE_WRONG, "rua= must be a mailto: or https: address");
+        found(c, ZONE_WRONG, CODED("dns.rua", "rua= must be a mailto: or https: address"));
     }
     return OK;
 }
@@ -339,7 +344,9 @@ static enum err check_sts_hosts(struct check *c, enum zone_status status)
     for (size_t i = 0; i < mx.n_records; i++) {
         const char *host = (const char *)mx.records[i].data.p;
         if (!sts_policy_covers(&policy, host)) {
-            found(c, status, "the policy does not name the MX host %s, so this record can block mail to that host",
+            found(c, status,
+                  CODED("dns.sts_host host",
+                        "the policy does not name the MX host %s, so this record can block mail to that host"),
                   host);
         }
     }
@@ -354,14 +361,17 @@ static enum err check_sts_id(struct check *c, struct slice text)
     TRY(zone_dns_addresses(c->dns, slice_str(policy_host), &addresses));
     TRY(zone_dns_same_host(c->dns, slice_str(policy_host), c->facts->host, &ours));
     if (addresses.n == 0) {
-        found(c, ZONE_WRONG, "the record announces an MTA-STS policy, but %s has no address", policy_host);
+        found(c, ZONE_WRONG,
+              CODED("dns.sts_address host", "the record announces an MTA-STS policy, but %s has no address"),
+              policy_host);
     } else if (!ours) {
-        found(c, ZONE_SKIPPED, "another server hosts the domain's MTA-STS policy");
+        found(c, ZONE_SKIPPED, CODED("dns.sts_elsewhere", "another server hosts the domain's MTA-STS policy"));
         return OK;
     }
     TRY(check_sts_hosts(c, ZONE_WRONG));
     if (!slice_eq(tag(text, "id", ""), tag(slice_str(c->record->value), "id", ""))) {
-        found(c, ZONE_WRONG, "id= is not the ID of the current policy, so senders may keep using an old policy");
+        found(c, ZONE_WRONG,
+              CODED("dns.sts_id", "id= is not the ID of the current policy, so senders may keep using an old policy"));
     }
     return OK;
 }
@@ -441,16 +451,16 @@ struct zone_verdict zone_check(const struct zone_dns *dns, const struct zone_fac
     struct check c = {.dns = dns, .facts = facts, .record = r};
     bool always_needed = r->purpose == ZONE_ADDRESS || (r->purpose == ZONE_SPF && !facts->for_customer);
     if (r->value == NULL && !always_needed) {
-        found(&c, ZONE_SKIPPED, "%s", r->note);
+        found(&c, ZONE_SKIPPED, "%p", NESTED(r->note));
         return c.verdict;
     }
     enum err e = checks[r->purpose].run(&c);
     if (e == ERR_NOTFOUND) {
-        found(&c, checks[r->purpose].absent, ZONE_WHY_ABSENT);
+        found(&c, checks[r->purpose].absent, CODED("dns.absent", "DNS has no such record"));
     } else if (e == ERR_EXISTS) {
-        found(&c, ZONE_WRONG, "there are several such records");
+        found(&c, ZONE_WRONG, CODED("dns.several", "there are several such records"));
     } else if (e != OK) {
-        found(&c, ZONE_UNKNOWN, "DNS gave no answer: %s", err_text(e));
+        found(&c, ZONE_UNKNOWN, CODED("dns.no_answer error", "DNS gave no answer: %p"), NESTED_ERR(e));
     }
     if (c.verdict.status == ZONE_WRONG || (c.verdict.status == ZONE_OK && r->purpose == ZONE_DMARC)) {
         published_read(&c);

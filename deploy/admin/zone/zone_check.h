@@ -15,12 +15,10 @@ enum zone_status {
     ZONE_WRONG
 };
 
-#define ZONE_WHY_ABSENT "DNS has no such record"
-
 struct zone_verdict {
     enum zone_status status;
-    char why[400];       /* printable ASCII; may be empty. With ZONE_OK it is a remark */
-    char published[600]; /* the same: what DNS has of a wrong TXT, MX or SRV record, and of DMARC; it may be cut */
+    struct phrase_buf why; /* printable ASCII; may be empty. With ZONE_OK it is a remark */
+    char published[600];   /* the same: what DNS has of a wrong TXT, MX or SRV record, and of DMARC; it may be cut */
 };
 
 /* Only MX, SPF and MTA-STS records need the facts. */

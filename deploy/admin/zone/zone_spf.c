@@ -16,12 +16,12 @@ struct walk {
     unsigned lookups;
     unsigned empty_lookups;
     bool unsure;
-    const char *why;
+    const struct phrase *why;
 };
 
 static enum err walk_domain(struct walk *w, struct slice domain, bool *out_pass);
 
-static enum err permanent(struct walk *w, const char *why)
+static enum err permanent(struct walk *w, const struct phrase *why)
 {
     w->why = why;
     return ERR_HERE(ERR_PROTOCOL);
@@ -38,7 +38,7 @@ static bool covers(const struct spf_term *t, const struct ip *address, const str
 static enum err count_answer(struct walk *w, size_t records)
 {
     if (records == 0 && ++w->empty_lookups > SPF_VOID_LOOKUPS_MAX) {
-        return permanent(w, "more than two of the names in the SPF record have no DNS records");
+        return permanent(w, PHRASE("dns.spf_void", "more than two of the names in the SPF record have no DNS records"));
     }
     return OK;
 }
@@ -59,7 +59,7 @@ static enum err match_mx(struct walk *w, const struct spf_term *t, bool *io_matc
     struct dns_answer mx;
     TRY(zone_dns_lookup(w->dns, t->domain, DNS_MX, &mx));
     if (mx.n_records > SPF_HOSTS_MAX) {
-        return permanent(w, "an `mx` term of the SPF record resolves to more than ten hosts");
+        return permanent(w, PHRASE("dns.spf_hosts", "an `mx` term of the SPF record resolves to more than ten hosts"));
     }
     for (size_t i = 0; i < mx.n_records; i++) {
         TRY(match_host(w, t, mx.records[i].data, io_match));
@@ -71,7 +71,7 @@ static enum err match_other_domain(struct walk *w, struct slice domain, bool *io
 {
     enum err e = walk_domain(w, domain, io_match);
     if (e == ERR_NOTFOUND) {
-        return permanent(w, "the SPF record refers to a domain that has no SPF record");
+        return permanent(w, PHRASE("dns.spf_include", "the SPF record refers to a domain that has no SPF record"));
     }
     *io_match |= w->sender->kind == SPF_INCLUDE && slice_ieq(domain, w->sender->domain);
     return e;
@@ -85,7 +85,7 @@ static enum err match_term(struct walk *w, const struct spf_term *t, bool *io_ma
         return OK;
     }
     if (++w->lookups > SPF_LOOKUPS_MAX) { /* also bounds the recursion */
-        return permanent(w, "the SPF record requires more than ten DNS look-ups");
+        return permanent(w, PHRASE("dns.spf_lookups", "the SPF record requires more than ten DNS look-ups"));
     }
     if (t->kind == SPF_EXISTS || t->kind == SPF_PTR || spf_term_has_macro(t)) {
         w->unsure = true;
@@ -117,7 +117,7 @@ static enum err walk_terms(struct walk *w, struct slice domain, struct slice rec
         }
     }
     if (reader.failed) {
-        return permanent(w, "the SPF record has an invalid term");
+        return permanent(w, PHRASE("dns.spf_term", "the SPF record has an invalid term"));
     }
     if (!matched && reader.redirect.n > 0) {
         return match_term(w, &(struct spf_term){.kind = SPF_REDIRECT, .domain = reader.redirect}, out_pass);
@@ -130,16 +130,16 @@ static enum err walk_domain(struct walk *w, struct slice domain, bool *out_pass)
     struct slice record;
     enum err e = zone_dns_text(w->dns, domain, spf_is_record, &record);
     if (e == ERR_EXISTS) {
-        return permanent(w, "there are several SPF records; join them into one");
+        return permanent(w, PHRASE("dns.spf_several", "there are several SPF records; join them into one"));
     }
     TRY(e);
     return walk_terms(w, domain, record, out_pass);
 }
 
 enum err zone_spf_evaluate(const struct zone_dns *dns, const char *domain, const struct spf_term *sender,
-                           struct zone_spf_result *out, const char **out_why)
+                           struct zone_spf_result *out, const struct phrase **out_why)
 {
-    struct walk w = {.dns = dns, .sender = sender, .why = ""};
+    struct walk w = {.dns = dns, .sender = sender};
     bool pass = false;
     enum err e = walk_domain(&w, slice_str(domain), &pass);
     *out_why = w.why;

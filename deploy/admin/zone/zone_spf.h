@@ -4,6 +4,7 @@
 
 #include "deploy/admin/zone/zone_dns.h"
 #include "frontend/verify/spf/spf_record.h"
+#include "proto/base/phrase.h"
 
 struct zone_spf_result {
     bool pass;
@@ -14,6 +15,6 @@ struct zone_spf_result {
  * ERR_NOTFOUND: no record. ERR_PROTOCOL: receivers find a permanent error, and *out_why has the reason. Else the errors
  * of DNS. */
 MUST_CHECK enum err zone_spf_evaluate(const struct zone_dns *dns, const char *domain, const struct spf_term *sender,
-                                      struct zone_spf_result *out, const char **out_why);
+                                      struct zone_spf_result *out, const struct phrase **out_why);
 /* The sender of one address. */
 struct spf_term zone_spf_sender(struct network_address address);

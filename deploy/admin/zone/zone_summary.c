@@ -25,10 +25,11 @@ static void verdict_summarize(const struct zone_record *r, const struct zone_ver
 {
     const char *purpose = sentences[r->purpose].purpose;
     const char *without = sentences[r->purpose].without;
+    const char *why = phrase_text(phrase_in(&verdict->why));
     switch (verdict->status) {
     case ZONE_OK:
-        if (verdict->why[0] != '\0') {
-            snprintf(out, ZONE_SUMMARY_BYTES, "The record is right, but %s.", verdict->why);
+        if (why[0] != '\0') {
+            snprintf(out, ZONE_SUMMARY_BYTES, "The record is right, but %s.", why);
         } else {
             snprintf(out, ZONE_SUMMARY_BYTES, "The record is right. %s", purpose);
         }
@@ -38,17 +39,17 @@ static void verdict_summarize(const struct zone_record *r, const struct zone_ver
         break;
     case ZONE_OPTIONAL:
     case ZONE_MISSING:
-        if (strcmp(verdict->why, ZONE_WHY_ABSENT) == 0) {
+        if (slice_eq_str(phrase_code(phrase_in(&verdict->why)), "dns.absent")) {
             snprintf(out, ZONE_SUMMARY_BYTES, "The record is not published yet. %s", without);
         } else {
-            snprintf(out, ZONE_SUMMARY_BYTES, "Do not publish the record yet: %s.", verdict->why);
+            snprintf(out, ZONE_SUMMARY_BYTES, "Do not publish the record yet: %s.", why);
         }
         break;
     case ZONE_UNKNOWN:
-        snprintf(out, ZONE_SUMMARY_BYTES, "The record could not be checked (%s).", verdict->why);
+        snprintf(out, ZONE_SUMMARY_BYTES, "The record could not be checked (%s).", why);
         break;
     case ZONE_WRONG:
-        snprintf(out, ZONE_SUMMARY_BYTES, "The published record is wrong: %s.", verdict->why);
+        snprintf(out, ZONE_SUMMARY_BYTES, "The published record is wrong: %s.", why);
         break;
     }
 }

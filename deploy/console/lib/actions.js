@@ -17,7 +17,7 @@ export function messageOf(error) {
 
 /** @param {unknown} error */
 export function errorText(error) {
-  return error instanceof ApiError && error.detail ? said(error.detail) : text(messageOf(error));
+  return error instanceof ApiError && error.detail ? said(error.detail, error.coded) : text(messageOf(error));
 }
 
 /** Shows a message for some seconds, which screen readers read out. @param {Child} message @param {keyof typeof TOAST_MS} [tone] */

@@ -10,10 +10,11 @@ const JOB_POLL_MS = 500;
 /** @type {WeakMap<object, string | null>} the ETag of each answer */
 const tags = new WeakMap();
 
+/** @typedef {import('./server_texts.js').Coded} Coded */
 /** @typedef {Record<string, string | number | boolean | null | undefined>} Query */
 
 export class ApiError extends Error {
-  /** @param {number} status 0 if there was no answer @param {{code?: string, field?: string, detail?: string, title?: string}} problem */
+  /** @param {number} status 0 if there was no answer @param {{code?: string, field?: string, detail?: string, detail_coded?: Coded, title?: string}} problem */
   constructor(status, problem) {
     super(sentence(problem.detail || problem.title || t('api.status', { status })));
     this.status = status;
@@ -21,16 +22,17 @@ export class ApiError extends Error {
     this.field = problem.field ?? '';
     /** The server's own words, if it is the server that refused. */
     this.detail = '';
+    this.coded = problem.detail_coded;
   }
 }
 
 /** @param {number} status @param {ConstructorParameters<typeof ApiError>[1]} problem as the server sent it */
 function refusal(status, problem) {
   const detail = problem.detail || problem.title || '';
-  return Object.assign(new ApiError(status, { ...problem, detail: detail && (translated(detail) ?? detail) }), { detail });
+  return Object.assign(new ApiError(status, { ...problem, detail: detail && (translated(detail, problem.detail_coded) ?? detail) }), { detail });
 }
 
-/** Events with a detail: `signed-out` with its reason, `warning` with the server's text, and `job` with the job, while one runs and at its end. */
+/** Events with a detail: `signed-out` with its reason, `warning` with the server's text and its code, and `job` with the job, while one runs and at its end. */
 export const events = new EventTarget();
 
 /** A tag for templates that escapes each value: path`/users/${address}`. @param {TemplateStringsArray} parts @param {...(string | number)} values */
@@ -63,7 +65,7 @@ async function send(method, route, body, headers, waitMs) {
     throw new ApiError(401, { detail: t('session.had_ended') });
   }
   // A proxy's answer has no problem, and the API's own words for an outage are meant for programs.
-  if (response.status > 500 && (!answer?.code || answer.detail?.startsWith('storage does not answer now'))) {
+  if (response.status > 500 && (!answer?.code || answer.detail_coded?.code === 'problem.unavailable')) {
     throw new ApiError(response.status, { ...answer, detail: t('api.outage') });
   }
   if (!response.ok) throw refusal(response.status, answer ?? {});
@@ -96,7 +98,9 @@ async function resultOf(...request) {
 /** @type {typeof resultOf} */
 async function call(...request) {
   const result = await resultOf(...request);
-  for (const warning of result?.warnings ?? []) events.dispatchEvent(new CustomEvent('warning', { detail: warning }));
+  for (const [i, words] of (result?.warnings ?? []).entries()) {
+    events.dispatchEvent(new CustomEvent('warning', { detail: { words, coded: result.warnings_coded?.[i] } }));
+  }
   return result;
 }
 

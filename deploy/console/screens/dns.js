@@ -8,7 +8,9 @@ import { said } from '../lib/server_texts.js';
 import { t } from '../lib/texts.js';
 import { badge, card, muted } from '../lib/ui.js';
 
+/** @typedef {import('../lib/server_texts.js').Coded} Coded */
 /** @typedef {{purpose: string, name: string, type: string, value: string | null, note: string | null, status?: string, reason?: string,
+ * note_coded?: Coded, reason_coded?: Coded,
  *   published?: string}} DnsRecord */
 
 const CHECK_EVERY_S = 30;
@@ -45,7 +47,8 @@ function recordItem(record) {
   const { name, type, value, note, status, reason, published } = record;
   const [tone, label] = STATES[isShared(record) ? 'shared' : status ?? ''] ?? ['plain', t('dns.checking')];
   // Where the record is simply absent, the badge says all.
-  const remark = isShared(record) || ['wrong', 'unknown'].includes(status ?? '') ? reason : value === null && status !== 'ok' && note;
+  const hasReason = isShared(record) || ['wrong', 'unknown'].includes(status ?? '');
+  const remark = hasReason ? reason : value === null && status !== 'ok' && note;
   return h('li', { class: 'record' },
     h('code', { class: 'record-type' }, type),
     h('div', { class: 'record-data' },
@@ -56,7 +59,7 @@ function recordItem(record) {
         h('span', { class: 'record-value' }, copyable(value, t('dns.copy_value', { type, name }))),
       ],
       published && published !== value && [h('span', { class: 'muted' }, t('dns.found')), h('span', { class: 'record-found' }, verbatim(published))],
-      remark && h('p', { class: `record-remark ${value === null ? 'plain' : tone}` }, said(remark))),
+      remark && h('p', { class: `record-remark ${value === null ? 'plain' : tone}` }, said(remark, hasReason ? record.reason_coded : record.note_coded))),
     badge(tone, value === null && tone === 'plain' ? t('dns.left_out') : label));
 }
 

@@ -5,7 +5,7 @@ import { dialog, formDialog } from '../lib/dialog.js';
 import { h, text } from '../lib/dom.js';
 import { checkbox, field, form } from '../lib/form.js';
 import { number } from '../lib/format.js';
-import { said } from '../lib/server_texts.js';
+import { codesOf, said } from '../lib/server_texts.js';
 import { language, t } from '../lib/texts.js';
 import { facts, muted, notice, row } from '../lib/ui.js';
 import { readFile } from './import_file.js';
@@ -13,40 +13,46 @@ import { invitationsDialog, inviteesPreview } from './import_invitations.js';
 import { skipFields, skipsOf } from './import_skip.js';
 import { warnings } from './warnings.js';
 
-/** @typedef {{line: number, message: string}} Remark */
+/** @typedef {{line: number, message: string, message_coded?: import('../lib/server_texts.js').Coded}} Remark */
 /** @typedef {import('../lib/dom.js').Child} Child */
 /** @typedef {{request: import('./import_skip.js').Skips & {file: string}, guess?: string, result: any}} Checked a request, and the result of its dry run */
 
 const REMARKS_SHOWN = 100;
-const MORE_PROBLEMS = /^only the first \d+ problems are listed$/;
-const IGNORED_COLUMN = /^the column '(.*)' is ignored$/s;
 
-/** The server's messages that name an option which this form lacks, or names otherwise. @type {[RegExp, (value: string) => string][]} */
-const REWORDED = [
-  [/`columns`/, () => t('import.no_header')],
-  [/^(\S+) has no password, and is not a user yet/, (address) => t('import.no_password', { address })],
-  [/'(.*)'.*`quota_unit`/, (value) => t('import.no_unit', { value })],
-  [/'(.*)'.*`domain` to specify/, (value) => t('import.no_domain', { value })],
-  [/'(.*)'.*`create_domains`/, (domain) => t('import.unknown_domain', { domain })],
-  [/may hold a remark instead of a password/, () => t('import.remark')],
-  [/plain text in the password column is ignored/, () => t('import.passwords_ignored')],
-  [/`scheme`/, () => t('import.no_scheme')],
-  [/^(\S+) has another id here/, (address) => t('import.other_id', { address })],
-  [/^(\S+) has a different id in the cluster/, (address) => t('import.other_id', { address })],
-  [/^(\S+) .*only `update`/, (address) => t('import.differs', { address })],
-  [/^(\S+) .*without `source`/, (address) => t('import.local', { address })],
-];
+/** The console's words for the codes of messages that name an option which this form lacks, or names otherwise. @type {Record<string, string>} */
+const REWORDED = {
+  'import.format_unclear': 'import.no_header',
+  'import.no_header': 'import.no_header',
+  'import.no_password': 'import.no_password',
+  'import.no_unit': 'import.no_unit',
+  'import.no_domain': 'import.no_domain',
+  'import.unknown_domain': 'import.unknown_domain',
+  'import.password_remark': 'import.remark',
+  'import.passwords_ignored': 'import.passwords_ignored',
+  'import.no_scheme': 'import.no_scheme',
+  'import.hash_no_scheme': 'import.no_scheme',
+  'import.other_id': 'import.other_id',
+  'import.other_staff_id': 'import.other_id',
+  'import.differs': 'import.differs',
+  'import.local': 'import.local',
+};
 
-/** @param {string} message */
-function worded(message) {
-  const [pattern, words] = REWORDED.find(([known]) => known.test(message)) ?? [];
-  return words ? text(words(pattern?.exec(message)?.[1] ?? '')) : said(message);
+/** The server quotes the values that come from the file. @param {string} [value] */
+const unquoted = (value = '') => value.replace(/^'(.*)'$/s, '$1');
+
+/** @param {Remark} remark */
+const isIgnoredColumn = (remark) => remark.message_coded?.code === 'import.ignored';
+
+/** @param {Remark} remark */
+function worded({ message, message_coded: coded }) {
+  const key = codesOf(coded).map((code) => REWORDED[code]).find(Boolean);
+  return key ? text(t(key, { ...coded?.args, value: unquoted(coded?.args.value ?? coded?.args.address) })) : said(message, coded);
 }
 
 /** @param {Remark[]} list */
 function remarks(list) {
   return h('ul', { class: 'remarks', tabindex: 0 },
-    list.slice(0, REMARKS_SHOWN).map(({ line, message }) => h('li', {}, line > 0 && h('strong', {}, t('import.line', { line: number(line) }), ' '), worded(message))),
+    list.slice(0, REMARKS_SHOWN).map((remark) => h('li', {}, remark.line > 0 && h('strong', {}, t('import.line', { line: number(remark.line) }), ' '), worded(remark))),
     list.length > REMARKS_SHOWN && h('li', {}, t('import.more', { count: list.length - REMARKS_SHOWN })));
 }
 
@@ -80,7 +86,7 @@ function problemsDialog(checked, done) {
   /** @type {{problems: Remark[], notes: Remark[], columns: unknown[]}} */
   const { problems, notes, columns } = checked.result;
   const count = problems.length;
-  const more = notes.some(({ message }) => MORE_PROBLEMS.test(message));
+  const more = notes.some((note) => note.message_coded?.code === 'import.more_problems');
   const lead = [notice('bad', more ? t('import.many_problems', { count }) : t('import.problems', { count })), remarks(problems)];
   if (columns.length > 0 || problems.some(({ line }) => line > 0)) skipDialog(checked, done, t('import.needs_corrections'), lead);
   else dialog(t('import.needs_corrections'), (close) => [...lead, row(button(t('common.close'), close, { reads: true }))]);
@@ -96,8 +102,8 @@ function preview(checked, done) {
     problemsDialog(checked, done);
     return;
   }
-  const ignored = notes.flatMap(({ message }) => IGNORED_COLUMN.exec(message)?.[1] ?? []);
-  const others = notes.filter(({ message }) => !IGNORED_COLUMN.test(message));
+  const ignored = notes.filter(isIgnoredColumn).map((note) => unquoted(note.message_coded?.args.name));
+  const others = notes.filter((note) => !isIgnoredColumn(note));
   const invitees = result.invitations ?? [];
   /** @param {any} written is missing if another process of the API has run the job, and its result is long */
   function reveal(written) {

@@ -54,13 +54,13 @@ function limitsDialog(name, limits, total, done) {
   fieldRow(kinds.map((kind) => field(kind, t(`limits.kind.${kind}`), { type: 'number', min: 0, max: kind === 'failed_percent' ? 100 : 2 ** 32 - 1, value: own(kind) }))));
 }
 
-/** @param {string} address @param {string} reason @param {() => unknown} done */
+/** @param {string} address @param {Node} reason @param {() => unknown} done */
 function heldNotice(address, reason, done) {
   const release = () => formDialog({
     title: t('limits.release_question'), submit: t('limits.release'), message: t('limits.released'), done,
     save: () => api.post('/queue/release', { from: address }),
   }, h('p', {}, t('limits.release_hint')));
-  return notice('warn', stack(h('p', {}, rich('mailbox.held', { reason: said(reason) })), may('provider') && row(button(t('limits.release'), release))));
+  return notice('warn', stack(h('p', {}, rich('mailbox.held', { reason })), may('provider') && row(button(t('limits.release'), release))));
 }
 
 /** @param {string} name of a user or a domain, as it is stored */
@@ -68,8 +68,8 @@ export function limitsCards(name) {
   const isUser = name.includes('@');
   /** @type {import('../lib/live.js').Live} */
   const part = live(async () => {
-    /** @type {{held: string | null, tenant_held?: string, limits: Limit[], defaults: {limit: string, max: number}[]}} */
-    const { held, tenant_held, limits, defaults } = await api.get(path`/limits/${name}`);
+    /** @type {{held: string | null, held_coded?: any, tenant_held?: string, limits: Limit[], defaults: {limit: string, max: number}[]}} */
+    const { held, held_coded, tenant_held, limits, defaults } = await api.get(path`/limits/${name}`);
     const each = limits.filter((l) => l.scope === 'each').map((l) => ({ ...l, max: l.max ?? defaults.find((d) => d.limit === l.limit)?.max ?? 0 }));
     const totals = limits.filter((l) => l.scope === 'total');
     return [
@@ -77,7 +77,7 @@ export function limitsCards(name) {
       card({
         title: isUser ? t('limits.title') : t('limits.each'), lead: t('limits.lead'),
         actions: may('provider') && button(t('limits.change'), () => limitsDialog(name, each, false, part.reload)),
-      }, held && heldNotice(name, held, part.reload), limitsTable(name, each), !may('provider') && muted(t('limits.ask'))),
+      }, held && heldNotice(name, said(held, held_coded), part.reload), limitsTable(name, each), !may('provider') && muted(t('limits.ask'))),
       (!isUser || totals.length > 0) && card({
         title: t('limits.totals'),
         actions: !isUser && may('provider') && button(t('limits.change_totals'), () => limitsDialog(name, totals, true, part.reload)),

@@ -18,6 +18,7 @@ import { suspendedCard, suspendedItems } from './suspended.js';
 
 /**
  * @typedef {object} User
+ * @property {import('../lib/server_texts.js').Coded} [held_coded]
  * @property {string} user
  * @property {boolean} disabled
  * @property {number} application_passwords
@@ -62,7 +63,7 @@ export function userNotices(user) {
   return [
     fill >= 1 && notice('bad', t('mailbox.full')),
     fill >= 0.9 && fill < 1 && notice('warn', t('mailbox.nearly_full')),
-    user.held && notice('warn', rich('mailbox.held', { reason: said(user.held) })),
+    user.held && notice('warn', rich('mailbox.held', { reason: said(user.held, user.held_coded) })),
   ];
 }
 

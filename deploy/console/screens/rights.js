@@ -1,5 +1,6 @@
 // Rights on shared folders, as people choose and read them.
 import { fieldError, select } from '../lib/form.js';
+import { codesOf } from '../lib/server_texts.js';
 import { t } from '../lib/texts.js';
 
 /** @type {Record<string, string>} by their letters (RFC 4314), sorted */
@@ -22,9 +23,11 @@ export function rightsField(now) {
   return select('rights', t('rights.title'), choices, { value });
 }
 
+const NO_COLLEAGUE = ['no_user', 'no_user_or_domain', 'share.other_domain', 'share.owner'];
+
 /** For `catch`: says at this field that only colleagues get rights. @param {string} name */
 export function noColleague(name) {
   return (/** @type {import('../lib/api.js').ApiError} */ error) => {
-    throw error.field === name || /no such user|only users of|owner always/.test(error.detail) ? fieldError(name, t('rights.no_colleague')) : error;
+    throw error.field === name || codesOf(error.coded).some((code) => NO_COLLEAGUE.includes(code)) ? fieldError(name, t('rights.no_colleague')) : error;
   };
 }

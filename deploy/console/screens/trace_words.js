@@ -26,6 +26,7 @@ import { rich, t } from '../lib/texts.js';
  * @property {string} reply
  * @property {boolean} remote
  * @property {string} reason
+ * @property {import('../lib/server_texts.js').Coded} [reason_coded]
  * @property {number | null} due
  * @property {string} sentence
  */
@@ -172,6 +173,7 @@ export function inFull(e, own) {
     inShort(e, own),
     !targets && e.account && e.account !== own && e.account !== e.to[0] && rich('trace.account', { address: text(e.account) }),
     e.remote && rich('trace.answer', { host: text(e.host), reply: text(e.reply) }),
-    ...[ownReply, reason].map((words) => words && rich('trace.reason', { reason: said(words) })),
+    ownReply && rich('trace.reason', { reason: said(ownReply) }),
+    reason && rich('trace.reason', { reason: said(reason, e.reason_coded) }),
   ]);
 }

@@ -14,6 +14,7 @@ import { badge, card, empty, muted, page, row, setting, when } from '../lib/ui.j
 /** @typedef {{name: string, url: string, events: string[], waiting: number, failed: number, dropped: number, failing: boolean, paused_until?: number}} Webhook */
 /**
  * @typedef {{id: string, time: number, type: string, subject: string | null, state: keyof typeof STATES,
+ * error_coded?: import('../lib/server_texts.js').Coded,
  *   next_attempt: number | null, status: number | null, error: string | null}} Delivery
  */
 
@@ -69,7 +70,7 @@ function outcome(d) {
   return [
     STATES[d.state](),
     d.state !== 'delivered' && d.status !== null && muted(t('webhooks.answer', { status: d.status })),
-    d.error && muted(said(d.error)),
+    d.error && muted(said(d.error, d.error_coded)),
     d.next_attempt !== null && d.next_attempt > Date.now() / 1000 &&
       muted(t('webhooks.next', { time: d.next_attempt < Date.now() / 1000 + 45 ? t('time.soon') : relative(d.next_attempt) })),
   ];

@@ -89,9 +89,10 @@ static const char *hostname_default(struct setup *s, const char *domain)
 /* Says what `ctl user add` would say of it. */
 static bool address_is_good(const char *address)
 {
-    const char *problem = mail_address_problem(slice_str(address), MAIL_ADDRESS_HOSTED);
+    const struct phrase *problem = mail_address_problem(slice_str(address), MAIL_ADDRESS_HOSTED);
     if (problem != NULL) {
-        fprintf(stderr, "pillarbox ctl: user add: '%s': %s\n", verb_printable(address) ? address : "ADDRESS", problem);
+        fprintf(stderr, "pillarbox ctl: user add: '%s': %s\n", verb_printable(address) ? address : "ADDRESS",
+                phrase_text(problem));
     }
     return problem == NULL;
 }

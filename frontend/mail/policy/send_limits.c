@@ -31,6 +31,7 @@ struct send_ticket {
     bool was_held;  /* when it joined a list */
     bool counted;   /* in the totals */
     char *exceeded; /* a total, in words; NULL: none was asked */
+    ProtobufCBinaryData exceeded_phrase;
 };
 
 /* --- settings --- */
@@ -127,6 +128,7 @@ static enum err totals_take(struct backend *b, struct send_ticket *t, struct are
     SCOPED_REPLY(reply);
     TRY(backend_call(b, &req, arena, &reply));
     t->exceeded = result->exceeded;
+    t->exceeded_phrase = result->exceeded_phrase;
     count->counted_ms = result->counted_ms;
     t->counted = result->exceeded[0] == '\0';
     return OK;
@@ -200,6 +202,7 @@ enum err send_limits_begin(struct backend *b, const struct send_limits_config *c
         mails[i]->limits = &t->policy.each;
         if (t->exceeded != NULL) {
             mails[i]->hold_account = t->exceeded;
+            mails[i]->hold_account_phrase = t->exceeded_phrase;
         }
     }
     *out = t;

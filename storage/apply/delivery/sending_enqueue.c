@@ -81,6 +81,16 @@ static enum err count_message(struct intake *in, char **out_held)
     return queue_limits_count(&in->mail, in->from->limits, recipients, out_held);
 }
 
+static enum err hold_for_total(struct intake *in, char **out_held)
+{
+    struct phrase_buf plain;
+    const struct phrase *reason = phrase_of_stored(pb_slice(in->from->hold_account_phrase), in->from->hold_account);
+    if (reason == NULL) {
+        reason = phrase_of_text(&plain, "", slice_str(in->from->hold_account));
+    }
+    return queue_limits_hold(&in->mail, reason, out_held);
+}
+
 static enum err apply_limits(struct intake *in)
 {
     struct hold hold;
@@ -90,7 +100,7 @@ static enum err apply_limits(struct intake *in)
         return OK;
     }
     if (in->from->hold_account[0] != '\0') {
-        TRY(queue_limits_hold(&in->mail, in->from->hold_account, &held));
+        TRY(hold_for_total(in, &held));
     } else if (is_counted(in, in->from) && !in->location->counted) {
         TRY(count_message(in, &held));
     }
@@ -225,7 +235,10 @@ static enum err notify_held(struct intake *in)
     if (in->s->answer.held[0] == '\0') {
         in->s->answer.held = text;
     }
-    return trace_remotes(in, (struct trace){.kind = PB__TRACE_EVENT__KIND__HELD, .reason = text});
+    return trace_remotes(in,
+                         (struct trace){.kind = PB__TRACE_EVENT__KIND__HELD,
+                                        .reason = text,
+                                        .phrase = phrase_of_stored(slice_make(hold.reason, hold.reason_bytes), text)});
 }
 
 static enum err take_remotes(struct intake *in)

@@ -1,5 +1,4 @@
 /* OpSendCount: counts mail against the totals of its domain and of the cluster. ERR_INVAL, ERR_NOTFOUND (domain). */
-#include <stdio.h>
 
 #include "proto/mail/queue.h"
 #include "proto/schema/queue_admin.pb-c.h"
@@ -15,7 +14,7 @@ struct total {
 struct send_count_plan {
     struct total totals[2];
     size_t n;
-    char exceeded[QUEUE_REPLY_BYTES_MAX]; /* not empty: nothing is counted */
+    struct phrase_buf exceeded; /* not empty: nothing is counted */
 };
 
 static enum err plan_total(struct op_context *ox, const Pb__OpSendCount *req, struct slice name,
@@ -32,7 +31,8 @@ static enum err plan_total(struct op_context *ox, const Pb__OpSendCount *req, st
     case PB__OP_SEND_COUNT__WHAT__TAKE:
         if (!send_counter_take(&t->counter, limits, req->recipients, &excess)) {
             const char *whose = limits == req->domain_limits ? req->domain : DIR_SEND_TOTAL_CLUSTER_WORDS;
-            (void)snprintf(p->exceeded, sizeof(p->exceeded), "%s" DIR_SEND_TOTAL_WORDS "%s", whose, excess.text);
+            phrase_format(&p->exceeded, CODED("limit.total name reason", "%s" DIR_SEND_TOTAL_WORDS "%p"), whose,
+                          NESTED(phrase_in(&excess.reason)));
         }
         return OK;
     case PB__OP_SEND_COUNT__WHAT__REFUND:
@@ -78,11 +78,14 @@ static enum err send_count_commit(struct op_context *ox, const void *request, vo
     struct send_count_plan *p = plan;
     Pb__OpSendCountResult answer = PB__OP_SEND_COUNT_RESULT__INIT;
     (void)request;
-    for (size_t i = 0; i < p->n && p->exceeded[0] == '\0'; i++) {
+    for (size_t i = 0; i < p->n && phrase_buf_is_empty(&p->exceeded); i++) {
         TRY(send_counter_put(&ox->store, &p->totals[i].key, &p->totals[i].counter));
         ox->changed = true;
     }
-    answer.exceeded = p->exceeded;
+    answer.exceeded = p->exceeded.bytes;
+    if (!phrase_buf_is_empty(&p->exceeded) && ox->head.level >= LEVEL_PHRASES) {
+        answer.exceeded_phrase = pb_bytes(phrase_bytes(phrase_in(&p->exceeded)));
+    }
     answer.counted_ms = ox->head.entry_ms;
     return pb_pack(&answer.base, result);
 }

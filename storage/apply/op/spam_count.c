@@ -24,7 +24,7 @@ static enum err spam_count_prepare(struct op_context *ox, const void *request, v
     return hold_get(&ox->store, p->account->id, &p->hold);
 }
 
-/* All replicas store the text of the reason, so that text can change only with a new cluster level. */
+/* All replicas store the phrase of the reason, so it can change only with a new cluster level. */
 static enum err spam_hold_account(struct op_context *ox, const Pb__OpSpamCount *req, char **out_held)
 {
     const struct account_id account = {req->account};
@@ -32,11 +32,12 @@ static enum err spam_hold_account(struct op_context *ox, const Pb__OpSpamCount *
     struct secret secret;
     struct queue_work q;
     TRY(store_required(secret_get(&ox->store, account, &secret)));
-    const char *reason =
-        arena_printf(ox->arena, "the limit of %u spam messages in an hour was reached", req->spam_hour);
+    struct phrase_buf made;
+    const struct phrase *reason = phrase_format(
+        &made, CODED("limit.spam_hour most", "the limit of %u spam messages in an hour was reached"), req->spam_hour);
     message.id = req->id;
     message.originator = message.reverse_path = arena_slice_str(ox->arena, secret.name);
-    TRY_ALLOC(reason);
+
     TRY_ALLOC(message.originator);
     TRY(queue_work_begin(&q, ox));
     const struct queue_mail mail = {.q = &q, .account = account, .message = &message};

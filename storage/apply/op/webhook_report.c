@@ -74,6 +74,10 @@ static enum err attempt_commit(struct op_context *ox, const Pb__WebhookAttempt *
     d.attempt_ms = ox->head.entry_ms;
     d.http_status = attempt->http_status;
     d.error = attempt->error;
+    d.error_phrase = (ProtobufCBinaryData){0, NULL};
+    if (ox->head.level >= LEVEL_PHRASES && attempt->error_phrase.len <= 3 * WEBHOOK_ERROR_BYTES_MAX) {
+        d.error_phrase = attempt->error_phrase;
+    }
     d.due_ms = 0;
     if (attempt->http_status / 100 == 2) {
         d.state = WEBHOOK_DELIVERED;

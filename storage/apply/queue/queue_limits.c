@@ -8,7 +8,7 @@
 #include "storage/queue/send_counter.h"
 #include "storage/queue/spam_counter.h"
 
-enum err queue_limits_hold(const struct queue_mail *m, const char *reason, char **out_held)
+enum err queue_limits_hold(const struct queue_mail *m, const struct phrase *reason, char **out_held)
 {
     struct hold hold;
     char *text;
@@ -16,9 +16,15 @@ enum err queue_limits_hold(const struct queue_mail *m, const char *reason, char 
     if (hold.on) {
         return OK;
     }
-    TRY(queue_text(m->q->ox, reason, QUEUE_REPLY_BYTES_MAX, &text));
-    TRY(hold_put(m->q->store, m->account, m->q->now_ms, slice_str(text)));
-    TRY(queue_mail_trace(m, (struct trace){.kind = PB__TRACE_EVENT__KIND__ACCOUNT_HELD, .reason = text}));
+    TRY(queue_text(m->q->ox, phrase_text(reason), QUEUE_REPLY_BYTES_MAX, &text));
+    const struct phrase *phrase = phrase_of_stored(phrase_bytes(reason), text);
+    struct slice stored = phrase_bytes(phrase);
+    if (m->q->ox->head.level < LEVEL_PHRASES || phrase == NULL || stored.n > QUEUE_REPLY_BYTES_MAX) {
+        stored = slice_str(text);
+    }
+    TRY(hold_put(m->q->store, m->account, m->q->now_ms, stored));
+    TRY(queue_mail_trace(
+        m, (struct trace){.kind = PB__TRACE_EVENT__KIND__ACCOUNT_HELD, .reason = text, .phrase = phrase}));
     TRY(webhook_event_hold(m->q->ox, m->account, text));
     if (m->q->ox->head.warnings.holds && m->account.v != 0) {
         TRY(warning_queue(m->q, m->account, PB__QUEUE_ACTION__ACTION_WARN_HELD, text));
@@ -36,7 +42,7 @@ enum err queue_limits_count(const struct queue_mail *m, const Pb__QueueLimits *l
     key_account(&k, m->q->store, m->account, ACCOUNT_SEND_COUNTS);
     TRY(send_counter_get(m->q->store, &k, m->q->now_ms, &counter));
     if (!send_counter_take(&counter, limits, recipients, &excess)) {
-        TRY(queue_limits_hold(m, excess.text, out_held));
+        TRY(queue_limits_hold(m, phrase_in(&excess.reason), out_held));
     }
     return send_counter_put(m->q->store, &k, &counter);
 }
@@ -54,7 +60,7 @@ enum err queue_limits_count_failed(const struct queue_mail *m, uint32_t recipien
     key_account(&k, m->q->store, m->account, ACCOUNT_SEND_COUNTS);
     TRY(send_counter_get(m->q->store, &k, m->q->now_ms, &counter));
     if (!send_counter_fail(&counter, m->row.accepted_ms, recipients, &excess)) {
-        TRY(queue_limits_hold(m, excess.text, out_held));
+        TRY(queue_limits_hold(m, phrase_in(&excess.reason), out_held));
     }
     return send_counter_put(m->q->store, &k, &counter);
 }

@@ -148,6 +148,9 @@ enum err queue_mail_trace(const struct queue_mail *m, struct trace event)
     event.accepted_ms = m->row.accepted_ms;
     event.for_users = m->q->ox->head.level >= LEVEL_TRACE_USERS;
     event.journal = m->message->journal != NULL && m->q->ox->head.level >= LEVEL_JOURNAL_EVENTS;
+    if (m->q->ox->head.level < LEVEL_PHRASES) {
+        event.phrase = NULL;
+    }
     /* A redirect without QUEUE_FLAG_FORWARDED waits in the account of the sender, who must not learn of it. */
     if (!event.local && m->account.v != 0 && (m->row.flags & (QUEUE_FLAG_FORWARDED | QUEUE_FLAG_REMOTE)) != 0) {
         event.accounts = &m->account.v; /* the mail has come for this account */

@@ -33,6 +33,7 @@ static enum err send_counts_run(struct read_context *rc, const ProtobufCMessage 
     }
     result.used = &used;
     result.held = hold.reason;
+    result.held_phrase = pb_bytes(phrase_bytes(hold_phrase(&hold)));
     return pb_pack(&result.base, meta);
 }
 

@@ -85,7 +85,7 @@ static enum err switch_status(struct verb *v)
     for (size_t i = 0; i < s.n; i++) {
         const Pb__Remote *state = &s.accounts[i].state;
         if (s.accounts[i].id.v == 0) {
-            verb_warn_on(v, verb_safe(&v->arena, s.accounts[i].name), VERB_NO_USER);
+            verb_warn_on(v, verb_safe(&v->arena, s.accounts[i].name), "%p", NESTED(VERB_NO_USER));
             continue;
         }
         VERB_ROW(v, {"user", .text = s.accounts[i].name}, {"source", .text = state->source},
@@ -137,7 +137,7 @@ static void freeze_or_back_step(struct run_worker *w, size_t i, void *user)
     SCOPED(job_fini) struct account_job j;
     job_init(&j, w, &w->run->selection.accounts[i]);
     if (j.ref.id.v == 0) {
-        job_problem(&j, VERB_NO_USER);
+        job_problem(&j, "%s", phrase_text(VERB_NO_USER));
     } else if (verb_given(w->verb, "hold")) {
         account_freeze(&j);
     } else {

@@ -115,7 +115,10 @@ enum err job_fail_why(struct account_job *j, enum err e, const char *folder, con
 /* The refusals that all operations of the import share (proto/schema/migration.proto). */
 static const char *job_error_text(enum err e)
 {
-    static const struct verb_error meanings[] = {
+    static const struct {
+        enum err err;
+        const char *text;
+    } meanings[] = {
         {ERR_PERM, "the account is not remote any more: it has been switched from its old server to this cluster"},
         {ERR_LOCKED, "the account is frozen for its migration (see `pillarbox ctl account switch --status`)"},
         {ERR_STALE, "the account's freeze has ended, or another command has taken it over"},
@@ -222,7 +225,7 @@ static enum err job_reader_open(struct account_job *j, struct reader_options *io
     const char *name = j->account->state.source;
     const Pb__Source *source = run_source(j->run, name);
     if (j->ref.id.v == 0) {
-        return EXPLAIN(why, ERR_NOTFOUND, VERB_NO_USER);
+        return EXPLAIN(why, ERR_NOTFOUND, "%s", phrase_text(VERB_NO_USER));
     }
     if (name[0] == '\0') {
         return EXPLAIN(why, ERR_NOTFOUND,

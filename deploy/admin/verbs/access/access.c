@@ -61,9 +61,9 @@ enum err verb_in_scope(struct verb *v, const char *name, bool *out)
 static enum err outside_fail(struct verb *v, const char *param, bool owned)
 {
     if (owned) {
-        return verb_fail(v, ERR_PERM, param, "this address or domain is not one of yours");
+        return verb_fail(v, ERR_PERM, param, CODED("rights.not_yours", "this address or domain is not one of yours"));
     }
-    return verb_fail(v, ERR_NOTFOUND, param, "not found");
+    return verb_fail(v, ERR_NOTFOUND, param, CODED("unknown_name", "not found"));
 }
 
 enum err verb_scope_require(struct verb *v, const char *param, const char *name, bool owned)
@@ -83,7 +83,8 @@ static enum err role_require(struct verb *v, const char *param, enum verb_role r
     if (verb_has_role(v, role)) {
         return OK;
     }
-    return verb_fail(v, ERR_PERM, param, "this operation requires the %s role", verb_role_name(role));
+    return verb_fail(v, ERR_PERM, param, CODED("rights.role role", "this operation requires the %s role"),
+                     verb_role_name(role));
 }
 
 enum param_kind { KIND_VALUE, KIND_TEXT, KIND_NAME };
@@ -147,11 +148,13 @@ static enum err change_require(struct verb *v)
     }
     if (who->read_only) {
         verb_code(v, "read_only");
-        return verb_fail(v, ERR_PERM, NULL, "you have read-only access, and cannot make changes");
+        return verb_fail(v, ERR_PERM, NULL,
+                         CODED("rights.read_only", "you have read-only access, and cannot make changes"));
     }
     if (who->suspended) {
         verb_code(v, "suspended");
-        return verb_fail(v, ERR_PERM, NULL, "nothing can be changed while the tenant is suspended");
+        return verb_fail(v, ERR_PERM, NULL,
+                         CODED("rights.suspended", "nothing can be changed while the tenant is suspended"));
     }
     return OK;
 }

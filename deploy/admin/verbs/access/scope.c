@@ -238,8 +238,9 @@ static enum err walk_search_take(struct verb *v, struct name_walk *w)
     }
     if (given.n > DIR_ADDRESS_BYTES_MAX || name_casefold(&v->arena, given, &folded) != OK ||
         folded.n >= sizeof(w->search)) {
-        return verb_refuse(v, "search",
-                           "the search text is too long, or contains characters that no address can contain");
+        return verb_refuse(
+            v, "search",
+            CODED("value.search", "the search text is too long, or contains characters that no address can contain"));
     }
     snprintf(w->search, sizeof(w->search), "%.*s", (int)folded.n, (const char *)folded.p);
     return OK;
@@ -249,7 +250,9 @@ static enum err walk_after_take(struct verb *v, const char *after, struct name_w
 {
     struct dir_name name;
     if (after[0] != '\0' && dir_name_parse_alias(&v->arena, slice_str(after), &name) != OK) {
-        return verb_refuse(v, "after", "the cursor must be an address; use the one that the previous page returned");
+        return verb_refuse(
+            v, "after",
+            CODED("page.address_cursor", "the cursor must be an address; use the one that the previous page returned"));
     }
     snprintf(w->after, sizeof(w->after), "%s", after);
     return OK;

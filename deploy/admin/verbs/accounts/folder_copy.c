@@ -348,23 +348,24 @@ static enum err folder_rounds(struct verb *v, struct copy_run *run, const Pb__Ma
 
 static enum err copy_explain(struct verb *v, enum err e, const char *folder)
 {
-    const char *why = err_text(e);
+    const struct phrase *why = phrase_of_error(e);
     if (e == OK) {
         return OK;
     }
     verb_code(v, "copy_incomplete");
     if (e == ERR_QUOTA) {
-        why = "the destination user's mailbox is full";
+        why = PHRASE("copy.full", "the destination user's mailbox is full");
     } else if (e == ERR_LIMIT) {
-        why = "the destination user would have too many folders or keywords";
+        why = PHRASE("copy.limit", "the destination user would have too many folders or keywords");
     } else if (e == ERR_STALE || e == ERR_LOCKED || e == ERR_NOTFOUND) {
-        why = "the folder or its copy is being changed";
+        why = PHRASE("copy.changing", "the folder or its copy is being changed");
         e = ERR_LOCKED;
     }
     return verb_fail(
         v, e, NULL,
-        "the folder '%s' is not copied yet: %s; no mail was removed, and repeating the request copies the rest",
-        verb_safe(&v->arena, folder), why);
+        CODED("leave_folder folder why",
+              "the folder '%s' is not copied yet: %p; no mail was removed, and repeating the request copies the rest"),
+        verb_safe(&v->arena, folder), NESTED(why));
 }
 
 static enum err folder_visit(struct verb *v, const Pb__MailboxInfo *m, void *run)

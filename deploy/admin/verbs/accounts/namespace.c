@@ -26,7 +26,7 @@ enum err verb_namespace_options(struct verb *v, struct folder_namespace *io)
         prefix = namespace_prefix((struct folder_namespace){io->inbox_prefix, strcmp(separator, ".") == 0});
     }
     if (namespace_parse(prefix, separator, io, &why) != OK) {
-        return verb_fail_why(v, ERR_INVAL, &why);
+        return verb_fail_coded(v, ERR_INVAL, "namespace.invalid", &why);
     }
     return OK;
 }
@@ -95,7 +95,8 @@ static enum err top_is_free(struct verb *v, const struct lifting *l, const struc
     TRY(e);
     return verb_fail_on(
         v, ERR_EXISTS, NULL, l->address,
-        "with the namespace prefix, the folders \"%s\" and \"%s\" would have the same name; rename one of them",
+        CODED("namespace.collision first second",
+              "with the namespace prefix, the folders \"%s\" and \"%s\" would have the same name; rename one of them"),
         verb_safe(&v->arena, entry->name), verb_safe(&v->arena, entry->at_top));
 }
 

@@ -26,6 +26,9 @@ const char *verb_quota_words(struct verb *v, uint64_t bytes, uint64_t messages)
 void verb_quota_removal_warn(struct verb *v, uint64_t had)
 {
     if (had != 0 && !verb_given(v, "messages")) {
-        verb_warn(v, "the limit of %" PRIu64 " messages is removed, because the new quota specifies only a size", had);
+        verb_warn(v,
+                  CODED("quota.messages_removed limit",
+                        "the limit of %" PRIu64 " messages is removed, because the new quota specifies only a size"),
+                  had);
     }
 }

@@ -99,10 +99,11 @@ static enum err file_gather(struct verb *v, struct gathering *g)
 {
     SCOPED_BUF(text, FILE_BYTES_MAX);
     SCOPED_BUF(why, SELECTION_WHY_BYTES_MAX);
-    TRY(verb_fail_why(v, verb_read(v, "file", &text, &why), &why));
+    TRY(verb_fail_coded(v, verb_read(v, "file", &text, &why), "input.unreadable", &why));
     struct slice rest = buf_slice(&text);
     if (slice_find(rest, '\0') < rest.n) {
-        return verb_fail_on(v, ERR_INVAL, "file", verb_input_label(v, "file"), "the file is not UTF-8 text");
+        return verb_fail_on(v, ERR_INVAL, "file", verb_input_label(v, "file"),
+                            CODED("file.not_utf8", "the file is not UTF-8 text"));
     }
     rest = bom_skip(rest);
     while (rest.n > 0) {

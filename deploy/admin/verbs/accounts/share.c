@@ -31,7 +31,8 @@ enum err verb_rights_check(struct verb *v, const struct verb_param *p, const cha
     if (!rights_parse(slice_str(text), &rights) || rights == 0) {
         return verb_refuse(
             v, p->name,
-            "--rights must be `read`, `write`, `all`, or a combination of the RFC 4314 letters `lrswipkxtea`");
+            CODED("share.bad_rights",
+                  "--rights must be `read`, `write`, `all`, or a combination of the RFC 4314 letters `lrswipkxtea`"));
     }
     *out = rights;
     return OK;
@@ -54,7 +55,8 @@ enum err verb_share_user(struct verb *v, const char *address, struct account_ref
     TRY(verb_user_find(v, address, &user));
     *out = (struct account_ref){.id = {user->account}, .shard = {user->shard}};
     if (snprintf(out->name, sizeof(out->name), "%s", user->name) >= (int)sizeof(out->name)) {
-        return verb_fail_on(v, ERR_LIMIT, NULL, address, "the address is too long to be used with shared folders");
+        return verb_fail_on(v, ERR_LIMIT, NULL, address,
+                            CODED("share.long_address", "the address is too long to be used with shared folders"));
     }
     return OK;
 }
@@ -153,27 +155,35 @@ static enum err share_explain(struct verb *v, const struct account_ref *owner, c
     const char *domain = mail_address_domain(owner->name);
     const bool anyone = strcmp(change->identifier, GRANTEE_ANYONE_NAME) == 0;
     if (e == ERR_NOTFOUND || e == ERR_INVAL) {
-        return verb_fail_on(v, e, NULL, owner->name, "the user has no folder '%s' (see `pillarbox ctl user show`)",
-                            verb_safe(&v->arena, change->folder));
+        return verb_fail_on(
+            v, e, NULL, owner->name,
+            CODED("rule_no_folder folder", "the user has no folder '%s' (see `pillarbox ctl user show`)"),
+            verb_safe(&v->arena, change->folder));
     }
     if (e == ERR_NOPARENT) {
-        return verb_fail_on(v, e, NULL, change->identifier, "only users of %s can be given rights", domain);
+        return verb_fail_on(v, e, NULL, change->identifier,
+                            CODED("share.other_domain domain", "only users of %s can be given rights"), domain);
     }
     if (e == ERR_EXISTS) {
-        return verb_fail_on(v, e, NULL, owner->name,
-                            "cannot change the rights of the folder's owner; the owner always has all rights");
+        return verb_fail_on(
+            v, e, NULL, owner->name,
+            CODED("share.owner", "cannot change the rights of the folder's owner; the owner always has all rights"));
     }
     if (e == ERR_PERM) {
-        return verb_fail_on(v, e, NULL, owner->name, "this user's rename is not finished; repeat the rename first");
+        return verb_fail_on(v, e, NULL, owner->name,
+                            CODED("share.renaming", "this user's rename is not finished; repeat the rename first"));
     }
     if (e == ERR_LOCKED) {
         return verb_fail_on(v, e, NULL, domain,
-                            "sharing with `anyone` (all users of the domain) is forbidden in this domain (see "
-                            "`pillarbox ctl share anyone`)");
+                            CODED("share.anyone_forbidden",
+                                  "sharing with `anyone` (all users of the domain) is forbidden in this domain (see "
+                                  "`pillarbox ctl share anyone`)"));
     }
     if (e == ERR_LIMIT) {
         return verb_fail_on(
-            v, e, NULL, owner->name, "%sthe user's folders would have more than %u grantees or %u rights%s",
+            v, e, NULL, owner->name,
+            CODED("share.limit _ grantees rights _",
+                  "%sthe user's folders would have more than %u grantees or %u rights%s"),
             anyone ? "too many users share folders with `anyone` (see `pillarbox ctl share anyone`), or  " : "",
             RIGHTS_GRANTEES_MAX, RIGHTS_ROWS_MAX, anyone ? "" : ", or too many users share folders with the grantee");
     }
@@ -229,7 +239,9 @@ enum err verb_share_subfolders_warn(struct verb *v, struct account_ref *owner, c
     for (const struct share_right *r = rights; r < rights + n; r++) {
         if (strcmp(r->identifier, change->identifier) == 0 && (r->rights & ~change->rights) != 0 &&
             share_folder_is_below(r->folder, change->folder)) {
-            verb_warn(v, "%s keeps more rights on subfolders such as '%s', because they were not included",
+            verb_warn(v,
+                      CODED("share.keeps_more address folder",
+                            "%s keeps more rights on subfolders such as '%s', because they were not included"),
                       verb_safe(&v->arena, change->identifier), verb_safe(&v->arena, r->folder));
             break;
         }
@@ -251,10 +263,12 @@ enum err verb_share_anyone_warn(struct verb *v, struct account_ref *owner, const
         const bool changed = strcmp(r->folder, change->folder) == 0 ||
                              (change->subtree && share_folder_is_below(r->folder, change->folder));
         if (changed && r->folder[0] != '\0' && strcmp(r->identifier, GRANTEE_ANYONE_NAME) == 0) {
-            verb_warn(v,
+            verb_warn(
+                v,
+                CODED("share.keeps_access address folder",
                       "%s keeps access to '%s', which is shared with everybody in the domain, and then has the same "
-                      "rights as everybody",
-                      verb_safe(&v->arena, change->identifier), verb_safe(&v->arena, r->folder));
+                      "rights as everybody"),
+                verb_safe(&v->arena, change->identifier), verb_safe(&v->arena, r->folder));
             break;
         }
     }
@@ -270,8 +284,10 @@ enum err verb_share_announce(struct verb *v, const struct account_ref *owner)
     if (e == ERR_LIMIT || e == ERR_LOCKED) {
         verb_warn_on(
             v, owner->name,
-            "this user shares folders with `anyone`, but could not be added to the domain's list of users who do so. "
-            "As a result, those folders are not listed for other users (see `pillarbox ctl share anyone %s`)",
+            CODED("share.anyone_unlisted _",
+                  "this user shares folders with `anyone`, but could not be added to the domain's list of users who do "
+                  "so. "
+                  "As a result, those folders are not listed for other users (see `pillarbox ctl share anyone %s`)"),
             domain);
         return OK;
     }
@@ -365,14 +381,17 @@ void verb_unshared_warn(struct verb *v, const char *address, const struct verb_u
     if (verb_is_scoped(v)) {
         verb_warn_on(
             v, address,
-            "the rights granted to `anyone` were removed, because they applied to the user's old domain [%s%s]",
+            CODED("share.anyone_removed folders _",
+                  "the rights granted to `anyone` were removed, because they applied to the user's old domain [%s%s]"),
             u->text, rest);
         return;
     }
-    verb_warn_on(v, address,
-                 "the rights granted to `anyone` were removed, because they applied to the user's old domain [%s%s]; "
-                 "`pillarbox ctl share add %s anyone FOLDER` shares with the users of %s",
-                 u->text, rest, address, mail_address_domain(address));
+    verb_warn_on(
+        v, address,
+        CODED("share.anyone_removed_hint folders _ _ _",
+              "the rights granted to `anyone` were removed, because they applied to the user's old domain [%s%s]; "
+              "`pillarbox ctl share add %s anyone FOLDER` shares with the users of %s"),
+        u->text, rest, address, mail_address_domain(address));
 }
 
 /* --- lists --- */

@@ -5,7 +5,7 @@
 #include "deploy/admin/verbs/verb.h"
 #include "deploy/admin/verbs/aliases/targets.h"
 
-#define VERB_NO_ALIAS "there is no such alias (see `pillarbox ctl alias list`)"
+#define VERB_NO_ALIAS PHRASE("no_alias", "there is no such alias (see `pillarbox ctl alias list`)")
 
 /* The alias of exactly this address. */
 MUST_CHECK enum err verb_alias_get(struct verb *v, const char *address, struct verb_targets *out);

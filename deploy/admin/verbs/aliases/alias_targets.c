@@ -76,7 +76,7 @@ static enum err find_owner(struct verb *v, struct change *ch)
 }
 
 /* Why no mail can ever go to the target; NULL: it can. An alias reaches a user whatever that user's name is. */
-static const char *target_problem(const char *target, const Pb__ReadResolveResult *r)
+static const struct phrase *target_problem(const char *target, const Pb__ReadResolveResult *r)
 {
     struct smtp_path path;
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
@@ -113,13 +113,15 @@ static enum err look_at(struct verb *v, struct change *ch, char *target)
     const Pb__ReadResolveResult *r;
     if (ch->account == 0 && names(v, &target, 1, ch->address)) {
         ch->loop = true;
-        verb_warn(v, "the target %s is the alias itself", target);
+        verb_warn(v, CODED("alias.itself address", "the target %s is the alias itself"), target);
         return OK;
     }
     TRY(target_resolve(v, target, &r));
-    const char *problem = target_problem(target, r);
+    const struct phrase *problem = target_problem(target, r);
     if (problem != NULL && names(v, ch->given.list, ch->given.n, target)) {
-        return verb_fail(v, ERR_INVAL, "target", "no mail can be sent to '%s': %s", target, problem);
+        return verb_fail(v, ERR_INVAL, "target",
+                         CODED("address.unreachable address reason", "no mail can be sent to '%s': %p"), target,
+                         NESTED(problem));
     }
     bool loop = names(v, r->aliases, r->n_aliases, ch->address) || names(v, r->nobody, r->n_nobody, ch->address);
     ch->loop = ch->loop || loop;
@@ -129,12 +131,19 @@ static enum err look_at(struct verb *v, struct change *ch, char *target)
     ch->keeps =
         ch->keeps || names(v, &target, 1, ch->address) || reaches(r, ch->account) || reaches(followed, ch->account);
     if (loop) {
-        verb_warn(v, "%s leads back to the alias; mail is not delivered along this loop", target);
-    } else if (problem != NULL) { /* an earlier release has stored it */
-        verb_warn(v, "%s is not an address to which mail can be sent, so it receives no copy", target);
-    } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
-        verb_warn(v, "no user or alias has the address %s yet, so that target receives no mail until one is created",
+        verb_warn(v, CODED("alias.loop address", "%s leads back to the alias; mail is not delivered along this loop"),
                   target);
+    } else if (problem != NULL) { /* an earlier release has stored it */
+        verb_warn(
+            v,
+            CODED("alias.bad_target address", "%s is not an address to which mail can be sent, so it receives no copy"),
+            target);
+    } else if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
+        verb_warn(
+            v,
+            CODED("alias.unknown_target address",
+                  "no user or alias has the address %s yet, so that target receives no mail until one is created"),
+            target);
     }
     return OK;
 }
@@ -167,7 +176,8 @@ static enum err large_list_look_at(struct verb *v, struct change *ch, const stru
         }
     }
     if (unknown > WARNINGS_MAX) {
-        verb_warn(v, "%zu more targets are not yet the address of any user or alias", unknown - WARNINGS_MAX);
+        verb_warn(v, CODED("alias.more_unknown more", "%zu more targets are not yet the address of any user or alias"),
+                  unknown - WARNINGS_MAX);
     }
     return OK;
 }
@@ -180,7 +190,7 @@ static enum err targets_check(struct verb *v, struct change *ch)
         .name = ch->address, .targets = ch->made, .is_forward = ch->account != 0, .grows = added.n > 0};
     TRY(verb_list_limits_check(v, &list, 1));
     if (list.refusal != NULL) {
-        return verb_fail_on(v, ERR_LIMIT, "target", verb_text(v, "address"), "%s", list.refusal);
+        return verb_fail_on(v, ERR_LIMIT, "target", verb_text(v, "address"), "%p", NESTED(list.refusal));
     }
     if (ch->made.n > DIR_TARGETS_MAX) {
         return large_list_look_at(v, ch, &added);
@@ -199,7 +209,8 @@ static enum err change_edit(struct verb *v, const struct verb_targets *old, stru
     if (verb_targets_domain(old) != NULL) {
         verb_code(v, "alias_domain");
         return verb_fail(v, ERR_LOCKED, "address",
-                         "%s is an alias domain, and has no catch-all of its own (see `domain alias --off`)",
+                         CODED("alias.domain_catch_all address",
+                               "%s is an alias domain, and has no catch-all of its own (see `domain alias --off`)"),
                          ch->address);
     }
     TRY(verb_precondition(v, old->n > 0, verb_version_of_texts(0, old->list, old->n)));
@@ -207,8 +218,9 @@ static enum err change_edit(struct verb *v, const struct verb_targets *old, stru
     ch->made = *made;
     TRY(targets_check(v, ch));
     if (ch->loop && !ch->anybody) {
-        return verb_fail_on(v, ERR_INVAL, "target", ch->address,
-                            "the targets only lead back to the alias, so nobody would get its mail");
+        return verb_fail_on(
+            v, ERR_INVAL, "target", ch->address,
+            CODED("alias.nobody", "the targets only lead back to the alias, so nobody would get its mail"));
     }
     return OK;
 }
@@ -221,11 +233,15 @@ static enum err change_make(struct verb *v, const char *address, struct change *
         verb_code(v, "address_taken");
         if (verb_form(v) == FORM_DATA) {
             return verb_fail(v, ERR_EXISTS, "address",
-                             "%s is a user, so it cannot be an alias; set a forward for the user instead", address);
+                             CODED("alias.is_user address",
+                                   "%s is a user, so it cannot be an alias; set a forward for the user instead"),
+                             address);
         }
-        return verb_fail(v, ERR_EXISTS, "address",
-                         "%s already exists as a user; to forward that user's mail to the targets, add --forward",
-                         address);
+        return verb_fail(
+            v, ERR_EXISTS, "address",
+            CODED("alias.needs_forward address",
+                  "%s already exists as a user; to forward that user's mail to the targets, add --forward"),
+            address);
     }
     return verb_alias_change(v, ch->address, change_edit, ch);
 }
@@ -235,7 +251,9 @@ static void size_warn(struct verb *v, const struct change *ch)
     const Pb__ReadResolveResult *r;
     if (ch->nested && verb_require(v, FEATURE_LARGE_LISTS) == ERR_UNSUPPORTED &&
         verb_resolve(v, ch->address, &r) == OK && (verb_resolved_is_large(r) || verb_resolved_is_large(r->forwarded))) {
-        verb_warn(v, "%s leads to %d addresses or more: its mail is %s until all storage nodes have been upgraded",
+        verb_warn(v,
+                  CODED("alias.large_needs_upgrade address least effect",
+                        "%s leads to %d addresses or more: its mail is %s until all storage nodes have been upgraded"),
                   ch->address, SMALL_RESOLVER_ADDRESSES, verb_resolved_is_large(r) ? "deferred" : "not forwarded");
     }
 }
@@ -252,10 +270,13 @@ enum err verb_alias_targets_change(struct verb *v, verb_targets_edit edit, const
     }
     if (e == ERR_EXISTS) {
         return verb_fail(v, e, "address",
-                         "%s is a user, and users can forward only when all storage nodes have been upgraded", address);
+                         CODED("forward.needs_upgrade address",
+                               "%s is a user, and users can forward only when all storage nodes have been upgraded"),
+                         address);
     }
     if (e == ERR_LIMIT) { /* A user has got the address since the limits were checked. */
-        return verb_fail_on(v, e, "target", address, "a forward can have at most %d targets", DIR_TARGETS_MAX);
+        return verb_fail_on(v, e, "target", address,
+                            CODED("forward.targets most", "a forward can have at most %d targets"), DIR_TARGETS_MAX);
     }
     TRY(e);
     size_warn(v, &ch);
@@ -270,10 +291,13 @@ enum err verb_alias_targets_change(struct verb *v, verb_targets_edit edit, const
     VERB_FIELDS(v, {"alias", .text = ch.address}, {"targets", .texts = ch.made.list, .n = ch.made.n},
                 {"old_targets", .texts = ch.old.list, .n = ch.old.n}, {"no_copy_kept", .flag = no_copy});
     if (no_copy) {
-        verb_say(v,
-                 "%s: this user's mail is forwarded and no copy is kept; to keep a copy, add the user's own address as "
-                 "a target",
-                 address);
+        verb_say(
+            v,
+            CODED(
+                "forward.no_copy address",
+                "%s: this user's mail is forwarded and no copy is kept; to keep a copy, add the user's own address as "
+                "a target"),
+            address);
     }
     *out_address = ch.address;
     *out_old = ch.old;
@@ -286,7 +310,9 @@ enum err verb_alias_removable(struct verb *v, const struct verb_targets *old)
         return ERR_NOTFOUND;
     }
     if (verb_targets_domain(old) != NULL && !verb_has_role(v, ROLE_TENANT)) {
-        return verb_fail(v, ERR_PERM, "address", "this is an alias domain, and changing it requires the role `tenant`");
+        return verb_fail(
+            v, ERR_PERM, "address",
+            CODED("alias.domain_role", "this is an alias domain, and changing it requires the role `tenant`"));
     }
     return verb_precondition(v, true, verb_version_of_texts(0, old->list, old->n));
 }

@@ -12,9 +12,11 @@ const struct verb_cell verb_forward_fields[] = {
 
 enum err verb_forward_target_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
-    const char *problem = mail_address_problem(slice_str(text), MAIL_ADDRESS_REMOTE);
+    const struct phrase *problem = mail_address_problem(slice_str(text), MAIL_ADDRESS_REMOTE);
     if (problem != NULL) {
-        return verb_fail(v, ERR_INVAL, p->name, "no mail can be sent to '%s': %s", verb_safe(&v->arena, text), problem);
+        return verb_fail(v, ERR_INVAL, p->name,
+                         CODED("address.unreachable address reason", "no mail can be sent to '%s': %p"),
+                         verb_safe(&v->arena, text), NESTED(problem));
     }
     return verb_type_check(v, p, text, out);
 }
@@ -27,7 +29,8 @@ enum err verb_forward_domain_check(struct verb *v, const char *param, const char
     }
     const enum err e = verb_domain_find(v, domain, &domain);
     if (e == ERR_NOTFOUND) {
-        return verb_fail(v, ERR_INVAL, param, "no mail can be sent to '%s': its domain has no dot",
+        return verb_fail(v, ERR_INVAL, param,
+                         CODED("address.no_dot address", "no mail can be sent to '%s': its domain has no dot"),
                          verb_safe(&v->arena, target));
     }
     return e;

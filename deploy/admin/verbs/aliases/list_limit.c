@@ -61,29 +61,34 @@ static struct list_size list_estimate(struct list_graph *g, struct list_node *li
 }
 
 /* NULL without memory. */
-static const char *excess_text(struct verb *v, const struct list_node *list)
+static const struct phrase *excess_describe(struct verb *v, const struct list_node *list)
 {
     const char *name = "a list in another of the tenant's domains";
     if (list->change != NULL && list->change->grows && list->size.members > DIR_LIST_MEMBERS_MAX) {
-        return arena_printf(&v->arena,
-                            "the list would have more than %d members, including the members of its nested lists",
-                            DIR_LIST_MEMBERS_MAX);
+        return phrase_new(&v->arena,
+                          CODED("alias.members_own most",
+                                "the list would have more than %d members, including the members of its nested lists"),
+                          DIR_LIST_MEMBERS_MAX);
     }
     if (list->change != NULL || verb_member_is_visible(v, list->address, list->stored)) {
         name = verb_safe(&v->arena, list->address);
     }
     if (list->size.members > DIR_LIST_MEMBERS_MAX) {
-        return arena_printf(&v->arena, "%s would have more than %d members, including the members of its nested lists",
-                            name, DIR_LIST_MEMBERS_MAX);
+        return phrase_new(&v->arena,
+                          CODED("alias.members address most",
+                                "%s would have more than %d members, including the members of its nested lists"),
+                          name, DIR_LIST_MEMBERS_MAX);
     }
-    return arena_printf(&v->arena, "mail for %s would pass through more than %d aliases", name, LIST_ALIASES_MAX);
+    return phrase_new(&v->arena,
+                      CODED("alias.depth address most", "mail for %s would pass through more than %d aliases"), name,
+                      LIST_ALIASES_MAX);
 }
 
 /* Refuses the list's own change, or else those of its inner lists. */
 static enum err excess_refuse(struct verb *v, struct list_graph *g, struct list_node *list)
 {
-    const char *text = excess_text(v, list);
-    TRY_ALLOC(text);
+    const struct phrase *text = excess_describe(v, list);
+
     if (list->change != NULL && list->change->grows) {
         list->change->refusal = text;
         return OK;
@@ -105,14 +110,18 @@ static enum err flat_size_check(struct verb *v, bool has_large_lists, struct ver
         return OK;
     }
     if (io->is_forward) {
-        io->refusal = arena_printf(&v->arena, "a forward can have at most %zu targets", max);
+        io->refusal =
+            phrase_new(&v->arena, CODED("forward.targets most", "a forward can have at most %zu targets"), max);
     } else if (has_large_lists) {
-        io->refusal = arena_printf(&v->arena, "an alias can have at most %zu targets", max);
+        io->refusal = phrase_new(&v->arena, CODED("alias.targets most", "an alias can have at most %zu targets"), max);
     } else {
-        io->refusal = arena_printf(
-            &v->arena, "an alias can have at most %zu targets until all storage nodes have been upgraded", max);
+        io->refusal =
+            phrase_new(&v->arena,
+                       CODED("alias.targets_until_upgrade most",
+                             "an alias can have at most %zu targets until all storage nodes have been upgraded"),
+                       max);
     }
-    TRY_ALLOC(io->refusal);
+
     return OK;
 }
 

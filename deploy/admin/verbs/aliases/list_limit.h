@@ -11,9 +11,9 @@ struct verb_list_change {
     const char *name;
     struct verb_targets targets; /* None if the alias is removed. */
     bool is_forward;
-    bool grows;          /* The alias gets a target that it has not had. */
-    size_t index;        /* For the caller. */
-    const char *refusal; /* Result, in the verb's arena. NULL if the change is allowed. */
+    bool grows;                   /* The alias gets a target that it has not had. */
+    size_t index;                 /* For the caller. */
+    const struct phrase *refusal; /* Result, in the verb's arena. NULL if the change is allowed. */
 };
 
 /* Considers all changes together. A change that adds a target is refused if its own list, or a list of the same

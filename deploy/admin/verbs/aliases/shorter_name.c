@@ -14,10 +14,12 @@ bool verb_freed_address_warn(struct verb *v, const char *address)
         return false;
     }
     address = verb_safe(&v->arena, address);
-    verb_warn(v,
+    verb_warn(
+        v,
+        CODED("alias.becomes_subaddress address shorter",
               "mail for %s goes to %.*s from now on, because the address is treated as a subaddress (like user+tag) of "
-              "that shorter name",
-              address, (int)r->name_bytes, address);
+              "that shorter name"),
+        address, (int)r->name_bytes, address);
     return true;
 }
 
@@ -64,8 +66,10 @@ void verb_taken_address_warn(struct verb *v, const char *address)
         return;
     }
     address = verb_safe(&v->arena, address);
-    verb_warn(v,
+    verb_warn(
+        v,
+        CODED("alias.not_subaddress address shorter",
               "mail for %s does not go to %.*s, although the address looks like a subaddress (like user+tag) of that "
-              "shorter name",
-              address, (int)shorter->name_bytes, address);
+              "shorter name"),
+        address, (int)shorter->name_bytes, address);
 }

@@ -48,17 +48,16 @@ static void nested_end(struct verb *v)
 static void nested_note(struct verb *v, const struct verb_note *note)
 {
     const struct nested_call *c = nested_of(v);
-    const char *text = (const char *)note->text.p;
+
     if (note->kind == NOTE_WARNING && !c->request->dry) {
-        verb_warn_on(c->outer, c->request->subject, "%.*s", (int)note->text.n, text);
+        verb_warn_on(c->outer, c->request->subject, "%p", NESTED(note->phrase));
     }
-    if (note->err == OK || c->end->why[0] != '\0') {
+    if (note->err == OK || !phrase_buf_is_empty(&c->end->why)) {
         return;
     }
-    char said[sizeof(c->end->why)];
+
     char worded[VERB_WORDING_BYTES];
-    snprintf(said, sizeof(said), "%.*s", (int)note->text.n, text);
-    snprintf(c->end->why, sizeof(c->end->why), "%.*s", (int)sizeof(said) - 1, verb_wording(v, said, worded));
+    phrase_reword(&c->end->why, note->phrase, verb_wording(v, phrase_text(note->phrase), worded));
     const struct verb_param *p = NULL;
     if (note->param != NULL) {
         p = verb_param_find(v->def, note->param);
@@ -160,7 +159,7 @@ static enum err nested_execute(struct nested_call *c, struct verb *inner)
     enum err e = nested_bind(c);
     if (e == ERR_INVAL) {
         snprintf(c->end->member, sizeof(c->end->member), "%s", c->binding.field);
-        snprintf(c->end->why, sizeof(c->end->why), "%s", c->binding.problem);
+        phrase_format(&c->end->why, "%p", NESTED(c->binding.problem));
     }
     if (c->binding.unknown) {
         c->end->code = "unknown_member";
@@ -197,8 +196,8 @@ enum err verb_nested_run(struct verb *v, const struct verb_nested *n, struct ver
     if (e == OK && n->result != NULL) {
         e = c.json.error;
     }
-    if (e != OK && out->why[0] == '\0') {
-        snprintf(out->why, sizeof(out->why), "%s", err_text(e));
+    if (e != OK && phrase_buf_is_empty(&out->why)) {
+        phrase_format(&out->why, "%p", NESTED_ERR(e));
     }
     return e;
 }

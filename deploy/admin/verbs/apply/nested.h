@@ -22,7 +22,7 @@ struct verb_nested_end {
     /* After a failure. */
     const char *code; /* may be NULL */
     char member[128]; /* at fault; may be empty */
-    char why[512];
+    struct phrase_buf why;
 };
 
 /* Whether verb_nested_run runs this one. */

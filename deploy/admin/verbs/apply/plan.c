@@ -203,7 +203,8 @@ static enum err step_try(struct verb *v, const struct verb_plan *p, const struct
     /* Without its tenant, a new domain would not be checked as the pending domain that it will be. */
     if (s->kind == STATE_DOMAIN && s->present == NULL && json_object_get(known, "pending") == NULL &&
         json_object_set_new(known, "pending", json_true()) != 0) {
-        *out = (struct verb_nested_end){.why = "out of memory"};
+        *out = (struct verb_nested_end){.writes = false};
+        phrase_format(&out->why, "%p", NESTED_ERR(ERR_NOMEM));
         return ERR_NOMEM;
     }
     if (waits) {

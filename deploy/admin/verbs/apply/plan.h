@@ -52,7 +52,8 @@ const char *verb_step_action(const struct apply_step *s);
 MUST_CHECK enum err verb_step_run(struct verb *v, const struct verb_plan *p, const struct apply_step *s,
                                   json_t *members, bool dry, struct verb_nested_end *out);
 /* member may be empty. */
-enum err verb_step_fail(struct verb *v, const struct apply_step *s, enum err e, const char *member, const char *why);
+enum err verb_step_fail(struct verb *v, const struct apply_step *s, enum err e, const char *member,
+                        const struct phrase *why);
 /* For a thread whose step has failed. Only the first failure of a plan is reported and returned. */
 enum err verb_step_report(struct verb *v, struct verb_plan *p, const struct apply_step *s, enum err e,
                           const struct verb_nested_end *end);

@@ -20,11 +20,11 @@ static enum err second_order_fail(struct verb *v, const struct verb_plan *p, con
     enum err e = verb_step_run(v, p, s, s->members, !p->writes, &end);
     if (e == ERR_EXISTS) {
         verb_code(v, end.code);
-        return verb_step_fail(v, s, e, "", end.why);
+        return verb_step_fail(v, s, e, "", phrase_in(&end.why));
     }
-    return verb_step_fail(
-        v, s, ERR_EXISTS, "",
-        "somebody else has already ordered this domain, but has not proven ownership; the tenant can claim the domain");
+    return verb_step_fail(v, s, ERR_EXISTS, "",
+                          PHRASE("apply.domain_ordered", "somebody else has already ordered this domain, but has not "
+                                                         "proven ownership; the tenant can claim the domain"));
 }
 
 /* A customer is told the same of a domain that is another's and of one that is nobody's. */
@@ -32,8 +32,9 @@ static enum err new_domain_check(struct verb *v, const struct verb_plan *p, cons
 {
     const Pb__HostedDomain *owner;
     if (verb_is_scoped(v)) {
-        return verb_step_fail(v, s, ERR_NOTFOUND, "",
-                              "the domain is not one of yours; a new domain must be claimed first");
+        return verb_step_fail(
+            v, s, ERR_NOTFOUND, "",
+            PHRASE("apply.domain_unclaimed", "the domain is not one of yours; a new domain must be claimed first"));
     }
     enum err e = verb_domain_owner(v, s->name, &owner);
     if (e == OK && verb_domain_is_pending(owner)) {
@@ -41,9 +42,11 @@ static enum err new_domain_check(struct verb *v, const struct verb_plan *p, cons
     }
     if (e == OK) {
         verb_code(v, "domain_taken");
-        return verb_step_fail(v, s, ERR_EXISTS, "",
-                              "the domain exists, but is not this tenant's; assign the domain to the tenant first, by "
-                              "setting the domain's `tenant` together with `move`");
+        return verb_step_fail(
+            v, s, ERR_EXISTS, "",
+            PHRASE("apply.domain_taken",
+                   "the domain exists, but is not this tenant's; assign the domain to the tenant first, by "
+                   "setting the domain's `tenant` together with `move`"));
     }
     if (e == ERR_NOTFOUND) {
         return OK;
@@ -55,11 +58,13 @@ static enum err wanted_domain_check(struct verb *v, const struct verb_plan *p, c
 {
     const json_t *tenant = json_object_get(s->wanted, "tenant");
     if (tenant != NULL && !slice_eq_str(slice_str(json_string_value(tenant)), verb_state_tenant(&p->wanted))) {
-        return verb_step_fail(v, s, ERR_INVAL, "tenant",
-                              "the domain's tenant must be the document's tenant, or be omitted");
+        return verb_step_fail(
+            v, s, ERR_INVAL, "tenant",
+            PHRASE("apply.domain_tenant", "the domain's tenant must be the document's tenant, or be omitted"));
     }
     if (json_object_get(s->wanted, "move") != NULL) {
-        return verb_step_fail(v, s, ERR_INVAL, "move", "a document cannot move a domain; use `domain set --move`");
+        return verb_step_fail(v, s, ERR_INVAL, "move",
+                              PHRASE("apply.domain_move", "a document cannot move a domain; use `domain set --move`"));
     }
     if (s->present == NULL) {
         return new_domain_check(v, p, s);
@@ -78,29 +83,32 @@ static bool is_kind_of_owner(const struct apply_step *s)
 }
 
 /* Returns why an entry that belongs to no user or domain cannot have its name, or NULL if it can. */
-static const char *ownerless_conflict(const struct verb_plan *p, const struct apply_step *s)
+static const struct phrase *ownerless_conflict(const struct verb_plan *p, const struct apply_step *s)
 {
     const struct setting_kind *setting = setting_kind_of(verb_state_def(s->kind)->setting);
     if (setting->id == PB__SETTING_KIND__SETTING_PUBLIC && strcmp(s->name, PUBLIC_BY_OPERATOR) != 0) {
-        return "`source` must be `" PUBLIC_BY_OPERATOR "`";
+        return PHRASE("apply.public_source", "`source` must be `" PUBLIC_BY_OPERATOR "`");
     }
     if (verb_state_is_named(s->kind)) {
         return NULL;
     }
     if ((setting->traits & SETTING_OF_TENANT) != 0) {
-        return strcmp(s->name, verb_state_tenant(&p->wanted)) != 0 ? "this is not the document's tenant" : NULL;
+        return strcmp(s->name, verb_state_tenant(&p->wanted)) != 0
+                   ? PHRASE("apply.other_tenant", "this is not the document's tenant")
+                   : NULL;
     }
     if ((setting->forms & SETTING_FORM_CLUSTER) == 0) {
-        return "this list cannot have an entry for the whole cluster";
+        return PHRASE("apply.no_cluster_entry", "this list cannot have an entry for the whole cluster");
     }
     if (!verb_state_is_cluster(&p->wanted)) {
-        return "an entry for the whole cluster belongs in the cluster's document, whose `tenant` is `*`";
+        return PHRASE("apply.cluster_entry",
+                      "an entry for the whole cluster belongs in the cluster's document, whose `tenant` is `*`");
     }
     return NULL;
 }
 
 /* Returns why the entry cannot have its name, or NULL if it can. */
-static const char *address_conflict(const struct verb_plan *p, const struct apply_step *s)
+static const struct phrase *address_conflict(const struct verb_plan *p, const struct apply_step *s)
 {
     const bool user = verb_plan_leaves(p, STATE_USER, s->name);
     const json_t *present_alias = json_object_get(p->present.entries[STATE_ALIAS], s->name);
@@ -108,28 +116,33 @@ static const char *address_conflict(const struct verb_plan *p, const struct appl
         return ownerless_conflict(p, s);
     }
     if (verb_state_is_cluster(&p->wanted)) {
-        return "an entry for a user or a domain belongs in the document of its tenant";
+        return PHRASE("apply.tenant_entry", "an entry for a user or a domain belongs in the document of its tenant");
     }
     if (!verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(s->owner))) {
-        return "the address is not allowed, because its domain is not one of this tenant's";
+        return PHRASE("apply.foreign_address",
+                      "the address is not allowed, because its domain is not one of this tenant's");
     }
     if (verb_state_is_setting(s->kind) && !is_kind_of_owner(s)) {
-        return "this list cannot have an entry with such a name; it has only users, or only domains";
+        return PHRASE("apply.wrong_kind",
+                      "this list cannot have an entry with such a name; it has only users, or only domains");
     }
     if (s->kind == STATE_USER && s->present == NULL && present_alias != NULL && !verb_state_is_forward(present_alias) &&
         verb_plan_leaves(p, STATE_ALIAS, s->name)) {
-        return "the address is an alias, so it cannot become a user";
+        return PHRASE("apply.is_alias", "the address is an alias, so it cannot become a user");
     }
     if (s->kind == STATE_ALIAS && user && !verb_state_is_forward(s->wanted)) {
-        return "the address is a user; to forward that user's mail to the targets, set `forward`";
+        return PHRASE("apply.is_user",
+                      "the address is a user; to forward that user's mail to the targets, set `forward`");
     }
     if (s->kind == STATE_ALIAS && !user && verb_state_is_forward(s->present)) {
-        return "this alias forwards the mail of a user who would be pruned, so the alias would be removed together "
-               "with that user";
+        return PHRASE(
+            "apply.forward_pruned",
+            "this alias forwards the mail of a user who would be pruned, so the alias would be removed together "
+            "with that user");
     }
     if ((s->kind == STATE_IDENTITY || (verb_state_is_setting(s->kind) && mail_address_has_at(slice_str(s->owner)))) &&
         !user) {
-        return "there is no such user";
+        return PHRASE("no_user", "there is no such user");
     }
     return NULL;
 }
@@ -145,7 +158,9 @@ static enum err unlisted_check(struct verb *v, const struct verb_plan *p, enum s
             !verb_plan_leaves(p, STATE_DOMAIN, mail_address_domain(name))) {
             return verb_fail(
                 v, ERR_NONEMPTY, NULL,
-                "the domain of %s would be pruned (removed), but it is still needed, because that %s would remain",
+                CODED(
+                    "apply.domain_needed name kind",
+                    "the domain of %s would be pruned (removed), but it is still needed, because that %s would remain"),
                 verb_safe(&v->arena, name), verb_state_def(kind)->name);
         }
     }
@@ -160,7 +175,9 @@ static enum err named_domains_check(struct verb *v, const struct verb_plan *p, c
     for (size_t i = 0; i < domains.n; i++) {
         if (json_object_get(p->present.entries[STATE_DOMAIN], domains.list[i]) != NULL &&
             !verb_plan_leaves(p, STATE_DOMAIN, domains.list[i])) {
-            return verb_fail(v, ERR_NONEMPTY, NULL, "the domain %s would be pruned (removed), but the %s %s names it",
+            return verb_fail(v, ERR_NONEMPTY, NULL,
+                             CODED("apply.domain_named domain kind name",
+                                   "the domain %s would be pruned (removed), but the %s %s names it"),
                              verb_safe(&v->arena, domains.list[i]), verb_state_def(s->kind)->name,
                              verb_safe(&v->arena, s->name));
         }
@@ -177,9 +194,11 @@ static enum err issuer_domains_note(struct verb *v, const char *issuer, const js
     for (size_t i = 0; i < domains.n; i++) {
         const char *other = json_string_value(json_object_get(io, domains.list[i]));
         if (other != NULL && strcmp(other, issuer) != 0) {
-            return verb_fail(
-                v, ERR_EXISTS, NULL, "the domain %s would have the issuers %s and %s, but a domain can have only one",
-                verb_safe(&v->arena, domains.list[i]), verb_safe(&v->arena, other), verb_safe(&v->arena, issuer));
+            return verb_fail(v, ERR_EXISTS, NULL,
+                             CODED("apply.two_issuers domain first second",
+                                   "the domain %s would have the issuers %s and %s, but a domain can have only one"),
+                             verb_safe(&v->arena, domains.list[i]), verb_safe(&v->arena, other),
+                             verb_safe(&v->arena, issuer));
         }
         if (json_object_set_new_nocheck(io, domains.list[i], json_string_nocheck(issuer)) != 0) {
             return ERR_NOMEM;
@@ -292,8 +311,9 @@ static enum err amount_check(struct verb *v, const struct verb_plan *p, const ch
     }
     verb_code(v, code);
     return verb_fail(v, ERR_LIMIT, NULL,
-                     "the tenant's limit limits.%s is %" PRIu64
-                     ", but after applying the document the tenant would have %" PRIu64,
+                     CODED("apply.limit member limit total",
+                           "the tenant's limit limits.%s is %" PRIu64
+                           ", but after applying the document the tenant would have %" PRIu64),
                      member, limit, total - a.less);
 }
 
@@ -319,8 +339,9 @@ static enum err quota_count(struct verb *v, const struct verb_plan *p, const str
     }
     if (s->wanted != NULL && after == 0 && (before != 0 || s->present == NULL) && limit_after(p, "quota_bytes") != 0) {
         verb_code(v, "quota_limit");
-        return verb_step_fail(v, s, ERR_LIMIT, "quota_bytes",
-                              "each user needs a quota, because the tenant's total quota is limited");
+        return verb_step_fail(
+            v, s, ERR_LIMIT, "quota_bytes",
+            PHRASE("apply.quota_needed", "each user needs a quota, because the tenant's total quota is limited"));
     }
     if (after > before) {
         io->more = saturated_sum(io->more, after - before);

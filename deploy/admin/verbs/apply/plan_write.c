@@ -224,8 +224,10 @@ enum err verb_plan_write(struct verb *v, struct verb_plan *p)
     verb_progress_end(&p->progress);
     if (e != OK) {
         verb_report(v, e, NULL);
-        verb_warn(v, "%zu of %zu changes were made; apply the same document again to make the rest", p->progress.done,
-                  total);
+        verb_warn(v,
+                  CODED("apply.partial done total",
+                        "%zu of %zu changes were made; apply the same document again to make the rest"),
+                  p->progress.done, total);
     }
     return e;
 }

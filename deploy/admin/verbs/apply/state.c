@@ -150,15 +150,20 @@ static enum err document_entry_take(struct verb *v, enum state_kind kind, size_t
     arena_reset(&v->arena);
     const enum err e = verb_state_entry_name(v, kind, entry, &folded);
     if (e != OK && k->part != NULL) {
-        return verb_fail(v, ERR_INVAL, NULL, "entry %zu of `%s` must be an object with a valid `%s` and `%s`", i + 1,
-                         k->list, k->key, k->part);
+        return verb_fail(v, ERR_INVAL, NULL,
+                         CODED("apply.entry_keys number list key part",
+                               "entry %zu of `%s` must be an object with a valid `%s` and `%s`"),
+                         i + 1, k->list, k->key, k->part);
     }
     if (e != OK) {
-        return verb_fail(v, ERR_INVAL, NULL, "entry %zu of `%s` must be an object with a valid `%s`", i + 1, k->list,
-                         k->key);
+        return verb_fail(
+            v, ERR_INVAL, NULL,
+            CODED("apply.entry_key number list key", "entry %zu of `%s` must be an object with a valid `%s`"), i + 1,
+            k->list, k->key);
     }
     if (json_object_get(entries, folded) != NULL) {
-        return verb_fail(v, ERR_INVAL, NULL, "`%s` contains %s twice", k->list, verb_safe(&v->arena, folded));
+        return verb_fail(v, ERR_INVAL, NULL, CODED("apply.duplicate list name", "`%s` contains %s twice"), k->list,
+                         verb_safe(&v->arena, folded));
     }
     if (json_object_set_nocheck(entries, folded, entry) != 0) {
         return ERR_NOMEM;
@@ -175,10 +180,12 @@ static enum err document_list_take(struct verb *v, enum state_kind kind, json_t 
         return OK;
     }
     if (!json_is_array(list)) {
-        return verb_fail(v, ERR_INVAL, NULL, "`%s` must be a list", member);
+        return verb_fail(v, ERR_INVAL, NULL, CODED("apply.no_list list", "`%s` must be a list"), member);
     }
     if (verb_state_is_setting(kind) && !verb_has_role(v, verb_state_def(kind)->role)) {
-        return verb_fail(v, ERR_PERM, NULL, "your role cannot manage `%s`; remove that list from the document", member);
+        return verb_fail(
+            v, ERR_PERM, NULL,
+            CODED("apply.list_role list", "your role cannot manage `%s`; remove that list from the document"), member);
     }
     io->entries[kind] = json_object();
     for (size_t i = 0; i < json_array_size(list); i++) {
@@ -232,24 +239,30 @@ enum err verb_state_parse(struct verb *v, struct slice text, struct verb_state *
         document = json_loadb((const char *)text.p, text.n, JSON_REJECT_DUPLICATES, &error);
     }
     if (document == NULL) {
-        return verb_fail(v, ERR_INVAL, NULL, "the document is not valid JSON: line %d, column %d: %s", error.line,
-                         error.column, document_mistake(text, &error));
+        return verb_fail(
+            v, ERR_INVAL, NULL,
+            CODED("apply.bad_json line column diagnosis", "the document is not valid JSON: line %d, column %d: %s"),
+            error.line, error.column, document_mistake(text, &error));
     }
     const char *tenant = json_string_value(json_object_get(document, "tenant"));
     if (tenant == NULL) {
-        return verb_fail(v, ERR_INVAL, NULL, "the document must be an object with the tenant's name in `tenant`");
+        return verb_fail(v, ERR_INVAL, NULL,
+                         CODED("apply.no_tenant", "the document must be an object with the tenant's name in `tenant`"));
     }
     const bool of_cluster = strcmp(tenant, STATE_CLUSTER) == 0;
     if (of_cluster && !verb_has_role(v, ROLE_OPERATOR)) {
-        return verb_fail(v, ERR_PERM, NULL, "only an operator can apply the cluster's document");
+        return verb_fail(v, ERR_PERM, NULL,
+                         CODED("apply.cluster_role", "only an operator can apply the cluster's document"));
     }
     for (enum state_kind kind = of_cluster ? STATE_SETTINGS : STATE_DOMAIN; kind < STATE_KINDS; kind++) {
         TRY(document_list_take(v, kind, document, io));
     }
     if (of_cluster && json_object_size(document) > 1) {
-        return verb_fail(v, ERR_INVAL, NULL,
-                         "the cluster's document can have only lists of settings; put domains, users, aliases and "
-                         "limits of a tenant into that tenant's document");
+        return verb_fail(
+            v, ERR_INVAL, NULL,
+            CODED("apply.cluster_lists",
+                  "the cluster's document can have only lists of settings; put domains, users, aliases and "
+                  "limits of a tenant into that tenant's document"));
     }
     io->entries[STATE_TENANT] = json_pack("{sO}", tenant, document);
     TRY_ALLOC(io->entries[STATE_TENANT]);

@@ -131,7 +131,8 @@ enum err verb_step_run(struct verb *v, const struct verb_plan *p, const struct a
     snprintf(name, sizeof(name), "%s %s %s", v->name, k->name, verb_step_action(s));
     struct verb_nested n = {k->set, s->owner, all,  s->kind == STATE_DOMAIN && s->present == NULL,
                             dry,    NULL,     name, {plan_declares, p}};
-    *out = (struct verb_nested_end){.why = "out of memory"};
+    *out = (struct verb_nested_end){.writes = false};
+    phrase_format(&out->why, "%p", NESTED_ERR(ERR_NOMEM));
     TRY_ALLOC(all);
     if (s->present != NULL) { /* in its stored spelling */
         n.subject = json_string_value(json_object_get(s->present, k->key));
@@ -143,10 +144,12 @@ enum err verb_step_run(struct verb *v, const struct verb_plan *p, const struct a
     return verb_nested_run(v, &n, out);
 }
 
-enum err verb_step_fail(struct verb *v, const struct apply_step *s, enum err e, const char *member, const char *why)
+enum err verb_step_fail(struct verb *v, const struct apply_step *s, enum err e, const char *member,
+                        const struct phrase *why)
 {
-    return verb_fail(v, e, NULL, "%s %s: %s%.*s%s", verb_state_def(s->kind)->name, verb_safe(&v->arena, s->name),
-                     verb_safe(&v->arena, member), 2 * (member[0] != '\0'), ": ", verb_safe(&v->arena, why));
+    return verb_fail(v, e, NULL, CODED("apply.entry kind name member _ reason", "%s %s: %s%.*s%p"),
+                     verb_state_def(s->kind)->name, verb_safe(&v->arena, s->name), verb_safe(&v->arena, member),
+                     2 * (member[0] != '\0'), ": ", NESTED(verb_safe_phrase(&v->arena, why)));
 }
 
 enum err verb_step_report(struct verb *v, struct verb_plan *p, const struct apply_step *s, enum err e,
@@ -156,5 +159,5 @@ enum err verb_step_report(struct verb *v, struct verb_plan *p, const struct appl
         return OK;
     }
     verb_code(v, end->code);
-    return verb_step_fail(v, s, e, end->member, end->why);
+    return verb_step_fail(v, s, e, end->member, phrase_in(&end->why));
 }

@@ -196,11 +196,13 @@ static enum err only_place_remove(struct verb *v, Pb__OpSettingSet *op, void *us
     }
     *hash = b->places[0]->hash;
     if (b->n_places > 1 || *hash == LOCATION_OTHERS) {
-        return verb_fail(v, ERR_NONEMPTY, "forget_backups",
-                         "--forget-backups cannot be used while several backup locations are registered, because "
-                         "backups in the locations that you still use would lose their archived attachments. List the "
-                         "locations with `pillarbox ctl backup locations`, and run `pillarbox ctl backup forget "
-                         "LOCATION` for each location that you no longer use");
+        return verb_fail(
+            v, ERR_NONEMPTY, "forget_backups",
+            CODED("archive.several_locations",
+                  "--forget-backups cannot be used while several backup locations are registered, because "
+                  "backups in the locations that you still use would lose their archived attachments. List the "
+                  "locations with `pillarbox ctl backup locations`, and run `pillarbox ctl backup forget "
+                  "LOCATION` for each location that you no longer use"));
     }
     return location_place_remove(v, op, hash);
 }

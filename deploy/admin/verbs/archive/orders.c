@@ -193,8 +193,10 @@ static enum err shards_await(struct verb *v, struct watch *w)
     TRY(shards_poll(v, w, &progress));
     while (w->n_ended < n) {
         if (w->running.settling && !has_advised && mono_ms() >= began_ms + SETTLING_QUIET_MS) {
-            verb_advise(v, "Waiting for the delay archive.settle, after which the uploaded archive packs are read "
-                           "back. The nodes continue if you interrupt this command.");
+            verb_advise(v,
+                        CODED("archive.settling",
+                              "Waiting for the delay archive.settle, after which the uploaded archive packs are read "
+                              "back. The nodes continue if you interrupt this command."));
             has_advised = true;
         }
         poll_pause(began_ms);
@@ -222,7 +224,7 @@ enum err verb_archive_report(struct verb *v, const Pb__ReadArchiveOrderResult *r
 {
     for (struct slice rest = slice_str(r->reasons); rest.n > 0;) {
         const struct slice line = piece_cut(&rest, '\n');
-        verb_warn(v, "%.*s", (int)line.n, (const char *)line.p);
+        verb_warn(v, CODED("archive.failure diagnosis", "%.*s"), (int)line.n, (const char *)line.p);
     }
     if (r->failures > 0) {
         return verb_fail_quietly(v, ERR_HERE(ERR_IO));

@@ -8,7 +8,8 @@
 /* For a descriptor's `errors`. */
 #define VERB_ARCHIVE_OFF                                                                                               \
     {                                                                                                                  \
-        ERR_UNSUPPORTED, "the archive is off: a storage node has no archive.url, or runs an older version"             \
+        ERR_UNSUPPORTED,                                                                                               \
+            PHRASE("archive.off", "the archive is off: a storage node has no archive.url, or runs an older version")   \
     }
 
 Pb__ReadArchiveOrder verb_archive_order_of(Pb__ReadArchiveOrder__Kind kind);

@@ -103,9 +103,11 @@ static void read_lines_store(struct verb *v, enum method method)
     const bool failed = verb_require(v, FEATURE_AUDIT) == OK && backend_call(v->backend, &req, &v->arena, &reply) != OK;
     verb_audit_forget(v->audit);
     if (failed && method != METHOD_SCRUB && !is_closed_by_failover(v)) {
-        verb_warn(v,
+        verb_warn(
+            v,
+            CODED("audit.maybe_missing",
                   "this command may be missing from the cluster's audit log, because the directory shard (shard 0) has "
-                  "not confirmed that it stored this command's audit line; the line is recorded in the node's log");
+                  "not confirmed that it stored this command's audit line; the line is recorded in the node's log"));
     }
 }
 
@@ -115,7 +117,7 @@ static void remedy_tell(struct verb *v, enum method method, struct slice remedy)
     bool *told = v->caller->remedy_told;
     if (remedy.n > 0 && method != METHOD_BACKUP_TRANSFER &&
         (told == NULL || !__atomic_exchange_n(told, true, __ATOMIC_RELAXED))) {
-        verb_warn_plain(v, "%.*s", (int)remedy.n, (const char *)remedy.p);
+        verb_warn_plain(v, CODED("archive.failure diagnosis", "%.*s"), (int)remedy.n, (const char *)remedy.p);
     }
 }
 
@@ -143,7 +145,8 @@ static enum err client_open(struct verb *v)
     }
     enum err e = backend_open_gateway(&cfg, &v->backend, &why);
     if (e != OK) {
-        verb_warn_plain(v, "%.*s%s", (int)why.len, (const char *)buf_slice(&why).p,
+        verb_warn_plain(v, CODED("storage.unreachable diagnosis _", "%.*s%s"), (int)why.len,
+                        (const char *)buf_slice(&why).p,
                         e != ERR_TLS ? ""
                                      : "; use --set cluster.certificate=FILE --set cluster.key=FILE --set "
                                        "cluster.node_ca=FILE, or a --config file that sets these keys");

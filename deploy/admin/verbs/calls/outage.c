@@ -27,11 +27,13 @@ bool verb_outage_of_majority(struct verb *v, const Pb__ReadMapResult *map, struc
         return false;
     }
     const char *down = verb_text_of(&v->arena, down_describe, map);
-    verb_warn_plain(v,
-                    "there is no majority: the cluster has %zu nodes, and the following do not answer: %s (as seen "
-                    "from node %" PRIu64
-                    "). Start those nodes; if they are permanently lost, see `pillarbox ctl cluster recover`",
-                    verb_members(map), down != NULL ? down : "some", map->node);
+    verb_warn_plain(
+        v,
+        CODED("cluster.no_majority nodes down node",
+              "there is no majority: the cluster has %zu nodes, and the following do not answer: %s (as seen "
+              "from node %" PRIu64
+              "). Start those nodes; if they are permanently lost, see `pillarbox ctl cluster recover`"),
+        verb_members(map), down != NULL ? down : "some", map->node);
     return true;
 }
 
@@ -40,7 +42,7 @@ bool verb_outage_of_restore(struct verb *v, const Pb__ReadMapResult *map, enum m
     if (waited_ms < RESTORED_MS || method_has(method, METHOD_TRAIT_DURING_RESTORE) || !verb_is_restoring(map)) {
         return false;
     }
-    verb_warn_plain(v, "the cluster %s, and serves no users%s", verb_closed_text(map),
+    verb_warn_plain(v, CODED("cluster.closed state _", "the cluster %s, and serves no users%s"), verb_closed_text(map),
                     verb_failover(map) == PB__FAILOVER_STATE__FAILOVER_NONE ? " until the restore has finished" : "");
     return true;
 }

@@ -10,7 +10,8 @@ const struct verb_param verb_client_params[] = {
 enum err verb_client_address(struct verb *v, struct network_address *out)
 {
     if (network_address_parse(slice_str(verb_text(v, "ip")), out) != OK) {
-        return verb_refuse(v, "ip", "the value must be an IP address, such as 192.0.2.7 or 2001:db8::7");
+        return verb_refuse(
+            v, "ip", CODED("value.ip_address", "the value must be an IP address, such as 192.0.2.7 or 2001:db8::7"));
     }
     return OK;
 }

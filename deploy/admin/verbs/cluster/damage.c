@@ -37,7 +37,7 @@ enum err verb_scrub_report(struct verb *v, uint64_t node, enum err e)
     } else if (e == ERR_UNAVAILABLE) {
         why = "it does not answer";
     }
-    return verb_fail(v, e, NULL, "node %" PRIu64 ": %s", node, why);
+    return verb_fail(v, e, NULL, CODED("node.failure node diagnosis", "node %" PRIu64 ": %s"), node, why);
 }
 
 enum err verb_damage_list(struct verb *v, uint64_t node, Pb__Damage ***out, size_t *out_n)

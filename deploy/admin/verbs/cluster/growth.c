@@ -131,10 +131,12 @@ static bool goes_on(const struct dir_growth *g, const struct awaited *w)
 static void left_behind_say(struct verb *v, struct shard_id shard, const Pb__ReadShardSizeResult *size)
 {
     for (size_t i = 0; i < size->n_left_behind; i++) {
-        verb_say(v,
-                 "account %" PRIu64
-                 " stays in shard %u, because the attempts to move the account blocked writes to it for too long",
-                 size->left_behind[i], shard.v);
+        verb_say(
+            v,
+            CODED("split.account_stays account shard",
+                  "account %" PRIu64
+                  " stays in shard %u, because the attempts to move the account blocked writes to it for too long"),
+            size->left_behind[i], shard.v);
     }
 }
 
@@ -172,7 +174,7 @@ static enum err splits_look(struct verb *v, void *user, bool *out_done)
         return ERR_STALE;
     }
     if (!*out_done && left != w->left) {
-        verb_say(v, "accounts left to move: %" PRIu64, left);
+        verb_say(v, CODED("split.accounts_left accounts", "accounts left to move: %" PRIu64), left);
         verb_flush(v);
         w->left = left;
     }

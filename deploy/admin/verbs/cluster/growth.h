@@ -34,12 +34,17 @@ MUST_CHECK enum err verb_splits_await(struct verb *v, const struct dir_split *sp
 static_assert(SHARDS_MAX == 16384 && DIR_SPLITS_MAX == 512 && DIR_SPLITS_OLD_MAX == 64, "the texts name them");
 #define VERB_GROWTH_ERRORS                                                                                             \
     {                                                                                                                  \
-        {ERR_LIMIT, "a cluster can have at most 16384 shards, and run at most 512 shard splits at a time (64 if the "  \
-                    "cluster's feature level is below 11)"},                                                           \
-            {ERR_EXISTS, "a shard split is under way (see `pillarbox ctl shard split --status`)"},                     \
-            {ERR_STALE, "the shard split was stopped before all accounts had moved"},                                  \
+        {ERR_LIMIT,                                                                                                    \
+         PHRASE("split.limit",                                                                                         \
+                "a cluster can have at most 16384 shards, and run at most 512 shard splits at a time (64 if the "      \
+                "cluster's feature level is below 11)")},                                                              \
+            {ERR_EXISTS,                                                                                               \
+             PHRASE("split.running", "a shard split is under way (see `pillarbox ctl shard split --status`)")},        \
+            {ERR_STALE, PHRASE("split.stopped", "the shard split was stopped before all accounts had moved")},         \
         {                                                                                                              \
-            ERR_TIMEOUT, "timed out while waiting; the operation continues in the background (see `pillarbox ctl "     \
-                         "shard split --status`)"                                                                      \
+            ERR_TIMEOUT,                                                                                               \
+                PHRASE("split.timeout",                                                                                \
+                       "timed out while waiting; the operation continues in the background (see `pillarbox ctl "       \
+                       "shard split --status`)")                                                                       \
         }                                                                                                              \
     }

@@ -28,19 +28,24 @@ enum err verb_index_report(struct verb *v, const struct verb_node *node, enum er
 {
     static const struct verb_error reasons[] = {
         {ERR_UNSUPPORTED,
-         "either this node or the node that ctl is connected to runs an older version, which has no search index"},
-        {ERR_UNAVAILABLE, "it does not answer"},
-        {ERR_STALE, "the node was restarted meanwhile, and has lost the request; repeat the command"},
-        {ERR_NONEMPTY, "some mail could not be indexed (see the event index.skipped in the node's log)"},
+         PHRASE(
+             "index.older_node",
+             "either this node or the node that ctl is connected to runs an older version, which has no search index")},
+        {ERR_UNAVAILABLE, PHRASE("index.no_answer", "it does not answer")},
+        {ERR_STALE,
+         PHRASE("index.restarted", "the node was restarted meanwhile, and has lost the request; repeat the command")},
+        {ERR_NONEMPTY,
+         PHRASE("index.skipped", "some mail could not be indexed (see the event index.skipped in the node's log)")},
     };
-    const char *why = err_text(e);
+    const struct phrase *why = phrase_of_error(e);
     if (e == OK) {
         return OK;
     }
     for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++) {
         if (reasons[i].err == e) {
-            why = reasons[i].text;
+            why = reasons[i].phrase;
         }
     }
-    return verb_fail(v, e, NULL, "node %" PRIu64 ": %s", node->id, why);
+    return verb_fail(v, e, NULL, CODED("index.node_failure node reason", "node %" PRIu64 ": %p"), node->id,
+                     NESTED(why));
 }

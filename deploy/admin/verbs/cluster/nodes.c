@@ -25,7 +25,8 @@ enum err verb_node_list(struct verb *v, struct verb_node_list *out)
 enum err verb_node_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_node)
 {
     if (slice_u64(slice_str(text), out_node) != OK || *out_node == 0) {
-        return verb_fail_plain(v, ERR_INVAL, p->name, "%s is not a valid node id (see `pillarbox ctl node list`)",
+        return verb_fail_plain(v, ERR_INVAL, p->name,
+                               CODED("node.bad_id value", "%s is not a valid node id (see `pillarbox ctl node list`)"),
                                text);
     }
     return OK;
@@ -89,15 +90,21 @@ enum err verb_node_set(struct verb *v, Pb__OpNodeSet *op)
     op->node = verb_number(v, "node");
     enum err e = verb_node_write(v, op, NULL);
     if (e == ERR_PERM) {
-        return verb_fail(v, e, "node", "no other node could take over the replicas that node %" PRIu64 " holds",
-                         op->node);
+        return verb_fail(
+            v, e, "node",
+            CODED("node.no_successor node", "no other node could take over the replicas that node %" PRIu64 " holds"),
+            op->node);
     }
     if (e == ERR_INVAL && op->zone[0] == '\0') {
         return verb_fail(v, e, "node",
-                         "node %" PRIu64 " is not part of a cluster, because cluster.peer_listen is not set", op->node);
+                         CODED("node.alone node",
+                               "node %" PRIu64 " is not part of a cluster, because cluster.peer_listen is not set"),
+                         op->node);
     }
     if (e == ERR_NOTFOUND) {
-        return verb_fail(v, e, "node", "there is no node %" PRIu64 " (see `pillarbox ctl node list`)", op->node);
+        return verb_fail(v, e, "node",
+                         CODED("no_node node", "there is no node %" PRIu64 " (see `pillarbox ctl node list`)"),
+                         op->node);
     }
     return e;
 }

@@ -20,7 +20,9 @@ enum err verb_scrub_nodes(struct verb *v, struct verb_node_list *out)
         }
     }
     return verb_fail(v, ERR_NOTFOUND, "node",
-                     "node %" PRIu64 " is not a member of the cluster (see `pillarbox ctl node list`)", only);
+                     CODED("scrub.no_member node",
+                           "node %" PRIu64 " is not a member of the cluster (see `pillarbox ctl node list`)"),
+                     only);
 }
 
 static const struct verb_cell node_cells[] = {
@@ -150,10 +152,12 @@ static enum err damage_rows(struct verb *v, uint64_t node)
     TRY(verb_damage_list(v, node, &damage, &n));
     enum err e = verb_damage_names(v, damage, n, &names, &n_names);
     if (e != OK) {
-        verb_warn(v,
+        verb_warn(
+            v,
+            CODED("scrub.users_unlisted node error",
                   "node %" PRIu64
-                  " has damaged data, and the lookup of the affected users failed, so some of them are not listed: %s",
-                  node, err_text(e));
+                  " has damaged data, and the lookup of the affected users failed, so some of them are not listed: %p"),
+            node, NESTED_ERR(e));
     }
     for (size_t i = 0; i < n; i++) {
         bool named = false;
@@ -183,12 +187,14 @@ static void slow_scrub_warn(struct verb *v, const Pb__ReadScrubResult *r)
 {
     char rate[VERB_SIZE_TEXT_BYTES];
     if (r != NULL && r->needed_rate != 0) {
-        verb_warn(v,
+        verb_warn(
+            v,
+            CODED("scrub.slow node rate needed_mib",
                   "node %" PRIu64
                   " cannot finish its scrub (the check for damaged data) within storage.scrub_interval, because the "
                   "scrub reads only %s per second; set storage.scrub_rate to %" PRIu64
-                  " MiB, or increase storage.scrub_interval",
-                  r->node, verb_size_text(r->rate, rate), (r->needed_rate >> 20) + 1);
+                  " MiB, or increase storage.scrub_interval"),
+            r->node, verb_size_text(r->rate, rate), (r->needed_rate >> 20) + 1);
     }
 }
 

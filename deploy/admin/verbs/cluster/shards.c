@@ -16,11 +16,12 @@ enum err verb_shard_check(struct verb *v, const struct verb_param *p, const char
     uint32_t last;
     enum err e = verb_shards(v, &last);
     if (e != OK) {
-        return verb_fail_plain(v, e, NULL, "shard %s: %s", text, err_text(e));
+        return verb_fail_plain(v, e, NULL, CODED("shard.failure shard error", "shard %s: %p"), text, NESTED_ERR(e));
     }
     if (slice_u64(slice_str(text), out) != OK || *out > last) {
-        return verb_fail_plain(v, ERR_INVAL, p->name, "%s: no such shard; shards are 0 (the directory) to %u", text,
-                               last);
+        return verb_fail_plain(v, ERR_INVAL, p->name,
+                               CODED("no_shard value last", "%s: no such shard; shards are 0 (the directory) to %u"),
+                               text, last);
     }
     return OK;
 }
@@ -30,8 +31,10 @@ enum err verb_account_shard_check(struct verb *v, const struct verb_param *p, co
     uint32_t last = 0;
     TRY(verb_report(v, verb_shards(v, &last), NULL));
     if (slice_u64(slice_str(text), out) != OK || *out == 0 || *out > last) {
-        return verb_fail(v, ERR_INVAL, p->name, "%s: no such shard for accounts; accounts live in shards 1 to %u", text,
-                         last);
+        return verb_fail(
+            v, ERR_INVAL, p->name,
+            CODED("no_account_shard value last", "%s: no such shard for accounts; accounts live in shards 1 to %u"),
+            text, last);
     }
     return OK;
 }
@@ -201,7 +204,9 @@ enum err verb_shard_set(struct verb *v, const Pb__OpShardSet *op)
     snprintf(name, sizeof(name), "shard %u", op->shard);
     enum err e = pin_write(v, name, op);
     if (e == ERR_NOTFOUND) {
-        return verb_fail(v, e, NULL, "%s: no such member of the cluster (see `pillarbox ctl node list`)", name);
+        return verb_fail(v, e, NULL,
+                         CODED("no_member value", "%s: no such member of the cluster (see `pillarbox ctl node list`)"),
+                         name);
     }
     return verb_report(v, e, name);
 }

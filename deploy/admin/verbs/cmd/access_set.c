@@ -35,10 +35,12 @@ static enum err access_set_run(struct verb *v)
                                     .deny = (uint32_t)verb_number(v, "deny"),
                                     .force = verb_given(v, "force")};
     if (!edit.sets_protocols && !edit.sets_networks && (edit.allow | edit.deny) == 0 && verb_form(v) != FORM_DATA) {
-        return verb_misuse(v, NULL, "--protocols, --networks, --allow or --deny must be given");
+        return verb_misuse(v, NULL,
+                           CODED("access.nothing_given", "--protocols, --networks, --allow or --deny must be given"));
     }
     if ((edit.allow & edit.deny) != 0) {
-        return verb_refuse(v, "deny", "a protocol cannot be both allowed and denied");
+        return verb_refuse(v, "deny",
+                           CODED("access.allowed_and_denied", "a protocol cannot be both allowed and denied"));
     }
     edit.values.has_protocols = verb_given(v, "protocols");
     edit.values.protocols = (uint32_t)verb_number(v, "protocols");

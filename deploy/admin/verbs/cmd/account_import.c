@@ -19,7 +19,10 @@ static enum err import_format_check(struct verb *v, const struct verb_param *p, 
 {
     enum import_format format;
     if (import_format_find(text, &format) != OK) {
-        return verb_refuse(v, p->name, "--format '%s': expected csv, tsv, jsonl, passwd, virtual or aliases", text);
+        return verb_refuse(
+            v, p->name,
+            CODED("import.bad_format value", "--format '%s': expected csv, tsv, jsonl, passwd, virtual or aliases"),
+            text);
     }
     *out = format;
     return OK;
@@ -30,7 +33,10 @@ static enum err scheme_check(struct verb *v, const struct verb_param *p, const c
     (void)out;
     if (!hash_scheme_known(text)) {
         return verb_refuse(
-            v, p->name, "--scheme '%s': expected PLAIN, CRYPT or another of Dovecot's names, such as PLAIN-MD5", text);
+            v, p->name,
+            CODED("import.bad_scheme value",
+                  "--scheme '%s': expected PLAIN, CRYPT or another of Dovecot's names, such as PLAIN-MD5"),
+            text);
     }
     return OK;
 }
@@ -39,7 +45,8 @@ static enum err unit_check(struct verb *v, const struct verb_param *p, const cha
 {
     *out_bytes = import_unit(slice_str(text));
     if (*out_bytes == 0) {
-        return verb_refuse(v, p->name, "--quota-unit '%s': expected B, KiB, MiB, GiB or TiB", text);
+        return verb_refuse(v, p->name,
+                           CODED("import.bad_unit value", "--quota-unit '%s': expected B, KiB, MiB, GiB or TiB"), text);
     }
     return OK;
 }
@@ -118,7 +125,8 @@ static const struct verb_param account_import_params[] = {
 
 static const struct verb_cell message_cells[] = {
     {"line", CELL_NUMBER, "Number of the line in the file that the message refers to."},
-    {"message", CELL_TEXT, "Text of the error or informational note about this line of the imported file."},
+    {"message", CELL_TEXT, "Text of the error or informational note about this line of the imported file.",
+     .coded = true},
     {NULL},
 };
 
@@ -192,7 +200,7 @@ static void messages_list(struct verb *v, const struct import_set *s, const char
         const struct import_message *m = import_message_at(s, i);
         if (m->bad == bad) {
             VERB_ROW(v, {"line", .number = m->line, .none = m->line == 0},
-                     {"message", .text = verb_wording(v, m->text, worded)});
+                     {"message", .text = verb_wording(v, m->text, worded), .phrase = m->phrase});
         }
     }
 }
@@ -338,9 +346,10 @@ static enum err file_take(struct verb *v, struct import_set *set)
         e = import_read(set, &file);
     }
     if (e == ERR_LIMIT) {
-        return verb_fail(v, e, "file", "the file is larger than 1 GiB; split it into smaller files");
+        return verb_fail(v, e, "file",
+                         CODED("import.large_file", "the file is larger than 1 GiB; split it into smaller files"));
     }
-    return verb_fail_why(v, e, &why);
+    return verb_fail_coded(v, e, "input.unreadable", &why);
 }
 
 static enum err import_plan(struct verb *v, struct verb_import *job)
@@ -350,7 +359,7 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
         e = verb_import_plan(v, job);
     }
     if (!job->set.unreadable && job->set.n_entries == 0 && job->set.n_messages == 0) {
-        TRY(import_note(&job->set, 0, "the file lists no users or aliases"));
+        TRY(import_note(&job->set, 0, CODED("import.no_entries", "the file lists no users or aliases")));
     }
     import_messages_sort(&job->set);
     TRY(import_messages_limit(&job->set));
@@ -364,7 +373,7 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
         return e;
     }
     if (e != OK) {
-        return verb_fail(v, e, NULL, "nothing was written: %s", err_text(e));
+        return verb_fail(v, e, NULL, CODED("import.nothing reason", "nothing was written: %p"), NESTED_ERR(e));
     }
     /* To a program, the problems are the result of a dry run. */
     if ((!job->set.unreadable && (job->set.n_bad == 0 || job->prune || verb_given(v, "skip_bad"))) ||
@@ -375,10 +384,13 @@ static enum err import_plan(struct verb *v, struct verb_import *job)
         import_summary_give(v, job, summary_make(job), false);
     }
     if (import_has_too_many_problems(&job->set)) {
-        return verb_fail(v, ERR_INVAL, "file", "nothing was written, because the file has more than %d errors",
-                         STAFF_PROBLEMS_MAX);
+        return verb_fail(
+            v, ERR_INVAL, "file",
+            CODED("import.many_errors most", "nothing was written, because the file has more than %d errors"),
+            STAFF_PROBLEMS_MAX);
     }
-    return verb_fail(v, ERR_INVAL, "file", "nothing was written; problems: %zu%s", job->set.n_bad,
+    return verb_fail(v, ERR_INVAL, "file",
+                     CODED("import.has_problems problems _", "nothing was written; problems: %zu%s"), job->set.n_bad,
                      job->set.unreadable ? "" : " (--skip-bad imports the other addresses)");
 }
 
@@ -399,22 +411,29 @@ static enum err missing_check(struct verb *v, const struct verb_import_counts *c
     if (is_too_many(users, c->users) && (c->users_missing > 0 || c->users_to_alias > 1)) {
         return verb_fail(
             v, ERR_LIMIT, "disable_missing",
-            "nothing was written, because the file may be incomplete: it lacks %zu of the %zu users that exist in its "
-            "domains, which is more than %d %%; if the file is complete, use --force to disable the missing users",
+            CODED(
+                "import.lacks_users missing all percent",
+                "nothing was written, because the file may be incomplete: it lacks %zu of the %zu users that exist in "
+                "its "
+                "domains, which is more than %d %%; if the file is complete, use --force to disable the missing users"),
             users, c->users, MISSING_PERCENT_MAX);
     }
     if (is_too_many(c->aliases_missing, c->aliases_imported)) {
-        return verb_fail(v, ERR_LIMIT, verb_given(v, "prune") ? "prune" : "prune_aliases",
-                         "nothing was written, because the file may be incomplete: it lacks %zu of the %zu aliases and "
-                         "forwards that were imported earlier for its domains, which is more than %d %%; if the file "
-                         "is complete, use --force to remove the missing ones",
-                         c->aliases_missing, c->aliases_imported, MISSING_PERCENT_MAX);
+        return verb_fail(
+            v, ERR_LIMIT, verb_given(v, "prune") ? "prune" : "prune_aliases",
+            CODED("import.lacks_aliases missing all percent",
+                  "nothing was written, because the file may be incomplete: it lacks %zu of the %zu aliases and "
+                  "forwards that were imported earlier for its domains, which is more than %d %%; if the file "
+                  "is complete, use --force to remove the missing ones"),
+            c->aliases_missing, c->aliases_imported, MISSING_PERCENT_MAX);
     }
     if (is_too_many(c->ids_changed, c->users)) {
         return verb_fail(
             v, ERR_LIMIT, "file",
-            "nothing was written; the file changes the id or the address of %zu of the %zu users that exist in its "
-            "domains, which is more than %d %%; if that is intended, use --force to rename their mailboxes",
+            CODED(
+                "import.changes_ids changed all percent",
+                "nothing was written; the file changes the id or the address of %zu of the %zu users that exist in its "
+                "domains, which is more than %d %%; if that is intended, use --force to rename their mailboxes"),
             c->ids_changed, c->users, MISSING_PERCENT_MAX);
     }
     return OK;
@@ -431,10 +450,12 @@ static enum err import_quotas_check(struct verb *v, const struct verb_import *jo
         const uint64_t bytes = verb_import_new_quota(job, e).bytes;
         if (bytes == 0 && e->values[PROPERTY_QUOTA].n == 0) {
             verb_code(v, "quota_limit");
-            return verb_fail_on(v, ERR_LIMIT, NULL, e->address,
-                                "each user needs a quota, because the tenant's total quota is limited: add a column "
-                                "Quota to the file, or set a default quota for new users in the domain's settings (see "
-                                "`pillarbox ctl domain default-quota`)");
+            return verb_fail_on(
+                v, ERR_LIMIT, NULL, e->address,
+                CODED("import.quota_needed",
+                      "each user needs a quota, because the tenant's total quota is limited: add a column "
+                      "Quota to the file, or set a default quota for new users in the domain's settings (see "
+                      "`pillarbox ctl domain default-quota`)"));
         }
         if (bytes == 0) {
             return verb_tenant_refusal(v, ERR_QUOTA, e->address, (struct verb_growth){.quota_bytes = &bytes});
@@ -474,8 +495,9 @@ static enum err import_source_find(struct verb *v, struct verb_import *job)
     }
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SOURCE, verb_text(v, "source"), &source));
     if (source == NULL) {
-        return verb_fail_on(v, ERR_NOTFOUND, "source", verb_text(v, "source"),
-                            "there is no such source (old server); see `pillarbox ctl source list`");
+        return verb_fail_on(
+            v, ERR_NOTFOUND, "source", verb_text(v, "source"),
+            CODED("import.no_source", "there is no such source (old server); see `pillarbox ctl source list`"));
     }
     job->source = arena_strdup(&job->set.arena, source->name);
     TRY_ALLOC(job->source);
@@ -491,10 +513,12 @@ static enum err import_source_confirm(struct verb *v, const struct verb_import *
     }
     TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_SOURCE, job->source, &source));
     if (source == NULL) {
-        return verb_fail_on(v, ERR_NOTFOUND, "source", job->source,
-                            "the accounts were imported, but their source (the old server) was removed from the "
-                            "cluster's settings during the import. The users' logins will fail and their mail will "
-                            "wait until you add the source again with `pillarbox ctl source add`");
+        return verb_fail_on(
+            v, ERR_NOTFOUND, "source", job->source,
+            CODED("import.source_removed",
+                  "the accounts were imported, but their source (the old server) was removed from the "
+                  "cluster's settings during the import. The users' logins will fail and their mail will "
+                  "wait until you add the source again with `pillarbox ctl source add`"));
     }
     return OK;
 }
@@ -517,11 +541,12 @@ static enum err level_check(struct verb *v)
     }
     enum err e = verb_given(v, "prune") ? verb_require(v, FEATURE_PRUNE) : OK;
     if (e == ERR_UNSUPPORTED) {
-        return verb_fail(
-            v, e, "prune",
-            "nothing was written; --prune needs level %d of the cluster's feature set, so all nodes must be upgraded "
-            "first; some node still runs an older version (see `pillarbox ctl cluster status`)",
-            LEVEL_PRUNE);
+        return verb_fail(v, e, "prune",
+                         CODED("import.prune_needs_upgrade level",
+                               "nothing was written; --prune needs level %d of the cluster's feature set, so all nodes "
+                               "must be upgraded "
+                               "first; some node still runs an older version (see `pillarbox ctl cluster status`)"),
+                         LEVEL_PRUNE);
     }
     return e;
 }
@@ -558,7 +583,8 @@ static enum err import_end(struct verb *v, struct verb_import *job, struct summa
         return OK;
     }
     return verb_fail(v, ERR_INVAL, "file",
-                     "the file has entries with errors, and only the other addresses %s imported; problems: %zu",
+                     CODED("import.partial _ problems",
+                           "the file has entries with errors, and only the other addresses %s imported; problems: %zu"),
                      job->dry_run ? "would be" : "are", job->set.n_bad);
 }
 
@@ -622,8 +648,9 @@ static enum err account_import_run(struct verb *v)
     }
     if (e != OK) {
         return verb_fail(v, e, NULL,
-                         "the import stopped at about %zu %s: %s; run the same command again to import the rest",
-                         job.progress.done, job.progress.what, err_text(e));
+                         CODED("import.stopped done what error",
+                               "the import stopped at about %zu %s: %p; run the same command again to import the rest"),
+                         job.progress.done, job.progress.what, NESTED_ERR(e));
     }
     TRY(import_source_confirm(v, &job));
     return import_end(v, &job, summary);

@@ -215,10 +215,12 @@ static enum err account_move(struct verb *v)
         TRY(move_wait(v, &w, &now));
     }
     if (now.v != w.to) {
-        return verb_fail_on(v, ERR_UNAVAILABLE, NULL, w.name,
-                            "the cluster has aborted the move of the account, which remains in shard %u; the reason is "
-                            "in the log of the node that leads that shard",
-                            now.v);
+        return verb_fail_on(
+            v, ERR_UNAVAILABLE, NULL, w.name,
+            CODED("move.aborted shard",
+                  "the cluster has aborted the move of the account, which remains in shard %u; the reason is "
+                  "in the log of the node that leads that shard"),
+            now.v);
     }
     VERB_FIELDS(v, {"shard", .number = now.v});
     verb_say(v, "%s: in shard %u", w.name, now.v);
@@ -231,7 +233,7 @@ static enum err account_move_run(struct verb *v)
         return verb_report(v, moves_list(v), "--status");
     }
     if (verb_form(v) == FORM_JSON) {
-        return verb_misuse(v, "status", "JSON output is available only with --status");
+        return verb_misuse(v, "status", CODED("move.no_json", "JSON output is available only with --status"));
     }
     return account_move(v);
 }
@@ -247,10 +249,14 @@ VERB(account_move) = {
     .fields = account_move_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
-    .errors = {{ERR_LIMIT, "64 accounts are already being moved out of this account's shard, which is the limit; try "
-                           "again when some of those moves have finished"},
-               {ERR_EXISTS, "the account is moving already, so another move cannot start until that one has finished "
-                            "(see `pillarbox ctl account move --status`)"}},
+    .errors = {{ERR_LIMIT,
+                PHRASE("move.limit",
+                       "64 accounts are already being moved out of this account's shard, which is the limit; try "
+                       "again when some of those moves have finished")},
+               {ERR_EXISTS,
+                PHRASE("move.running",
+                       "the account is moving already, so another move cannot start until that one has finished "
+                       "(see `pillarbox ctl account move --status`)")}},
     .run = account_move_run,
     .route = "POST /v1/account-moves",
     .traits = VERB_LONG,

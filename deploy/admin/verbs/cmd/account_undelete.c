@@ -20,9 +20,11 @@ static enum err folder_check(struct verb *v, const struct verb_param *p, const c
     struct name_path path;
     (void)out;
     if (name_split(slice_str(text), &path) == ERR_INVAL) {
-        return verb_refuse(v, p->name,
-                           "the folder name must be valid UTF-8, and must not contain control characters or empty "
-                           "levels (as in `a//b`)");
+        return verb_refuse(
+            v, p->name,
+            CODED("undelete.bad_folder",
+                  "the folder name must be valid UTF-8, and must not contain control characters or empty "
+                  "levels (as in `a//b`)"));
     }
     return OK;
 }
@@ -98,8 +100,10 @@ static void undelete_copies_warn(const struct undelete *u)
 {
     if (u->walk.copies > 0 && !u->walk.with_copies && verb_form(u->verb) != FORM_DATA) {
         verb_warn(u->verb,
-                  "%" PRIu64 " deleted copies were left out, because a folder still has their messages or had them "
-                  "later; --copies includes them",
+                  CODED("undelete.copies_left_out copies",
+                        "%" PRIu64
+                        " deleted copies were left out, because a folder still has their messages or had them "
+                        "later; --copies includes them"),
                   u->walk.copies);
     }
 }
@@ -148,9 +152,9 @@ static enum err chosen_take(struct undelete *u)
     for (size_t i = 0; i < ids.n; i++) {
         struct verb_kept_key key;
         if (verb_kept_id_parse(ids.list[i], &key) != OK) {
-            return verb_refuse(
-                u->verb, "id",
-                "one of the given ids is not a valid id of a deleted message (see `pillarbox ctl deleted messages`)");
+            return verb_refuse(u->verb, "id",
+                               CODED("undelete.bad_id", "one of the given ids is not a valid id of a deleted message "
+                                                        "(see `pillarbox ctl deleted messages`)"));
         }
         first_ms = u64_min(first_ms, key.ms);
         last_ms = u64_max(last_ms, key.ms);
@@ -262,8 +266,9 @@ static enum err bring_back_all(struct undelete *u)
     undelete_copies_warn(u);
     if (e == ERR_QUOTA && verb_form(u->verb) == FORM_DATA) {
         return verb_fail(u->verb, e, NULL,
-                         "the mailbox quota is too small to restore all messages; %" PRIu64
-                         " of %zu messages were restored",
+                         CODED("user.no_room done all",
+                               "the mailbox quota is too small to restore all messages; %" PRIu64
+                               " of %zu messages were restored"),
                          done, n);
     }
     TRY(e);
@@ -292,11 +297,13 @@ static enum err account_undelete_run(struct verb *v)
     buf_init(&u.chosen, FOUND_BYTES_MAX);
     buf_init(&u.found, FOUND_BYTES_MAX);
     if (!list && verb_form(v) == FORM_JSON) {
-        return verb_misuse(v, "list", "JSON output is available only with --list");
+        return verb_misuse(v, "list", CODED("undelete.no_json", "JSON output is available only with --list"));
     }
     if (list && v->caller->principal != NULL) {
-        return verb_refuse(v, "list",
-                           "--list is not available in the API; use GET /v1/users/{address}/deleted/messages instead");
+        return verb_refuse(
+            v, "list",
+            CODED("undelete.no_list",
+                  "--list is not available in the API; use GET /v1/users/{address}/deleted/messages instead"));
     }
     TRY(verb_kept_open(v, &u.walk));
     if (list) {

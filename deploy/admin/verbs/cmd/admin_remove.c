@@ -18,7 +18,7 @@ static enum err admin_remove_run(struct verb *v)
     }
     verb_tokens_role_end_warn(v, user->name);
     if (verb_given(v, "dry_run")) {
-        verb_say(v, "nothing was changed");
+        verb_say(v, CODED("nothing_changed", "nothing was changed"));
         return OK;
     }
     verb_token_audit(v, user->name, grant->token, NULL);
@@ -30,7 +30,7 @@ VERB(admin_remove) = {
     .group = GROUP_CUSTOMERS,
     .help = "revoke a user's role in the console, end the sessions that use that role, and suspend the user's tokens",
     .params = admin_remove_params,
-    .missing = "there is no such administrator",
+    .missing = PHRASE("no_administrator", "there is no such administrator"),
     .run = admin_remove_run,
     .route = "DELETE /v1/administrators/{address}",
     .role = ROLE_DOMAIN,

@@ -49,13 +49,15 @@ static enum err grant_write(struct verb *v, const Pb__Token *old, Pb__Token *t)
     verb_token_audit(v, t->mailbox, old, t);
     enum err e = verb_rights_give(v, t, &unused);
     if (e == ERR_INVAL) {
-        return verb_fail(v, e, "scope", "the administrator's address must be within the scope of the role");
+        return verb_fail(v, e, "scope",
+                         CODED("rights.scope", "the administrator's address must be within the scope of the role"));
     }
     TRY(e);
     ended_links_delete(v, t->mailbox);
     verb_tokens_role_change_warn(v, t->mailbox, old != NULL);
     if (invited && !invitation_is_open(v, t->mailbox)) {
-        verb_warn(v, "the role change has cancelled the user's open invitation; invite the user again");
+        verb_warn(v, CODED("link_ended_by_role",
+                           "the role change has cancelled the user's open invitation; invite the user again"));
     }
     return OK;
 }
@@ -94,7 +96,8 @@ VERB(admin_set) = {
     .params = admin_set_params,
     .fields = admin_set_fields,
     .missing = VERB_NO_USER,
-    .errors = {{ERR_LIMIT, "a scope can have at most 100 administrators; remove one first"}},
+    .errors = {{ERR_LIMIT,
+                PHRASE("rights.administrators", "a scope can have at most 100 administrators; remove one first")}},
     .run = admin_set_run,
     .route = "PUT /v1/administrators/{address}",
     .role = ROLE_DOMAIN,

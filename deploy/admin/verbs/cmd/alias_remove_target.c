@@ -32,7 +32,8 @@ static enum err remove_target_edit(struct verb *v, const struct verb_targets *ol
     TRY(verb_targets_minus(v, &given, old, &unknown));
     if (unknown.n > 0) {
         return verb_fail_on(v, ERR_NOTFOUND, "target", verb_text(v, "address"),
-                            "%s is not a target of this alias or forward", unknown.list[0]);
+                            CODED("alias.no_target address", "%s is not a target of this alias or forward"),
+                            unknown.list[0]);
     }
     TRY(verb_targets_minus(v, old, &given, made));
     removal->left = made->n;

@@ -159,12 +159,12 @@ static enum err document_take(struct verb *v, struct verb_state *io)
     buf_init(&text, DOCUMENT_BYTES_MAX);
     enum err e = verb_read(v, "file", &text, &why);
     if (e == ERR_LIMIT) {
-        return verb_fail(v, e, "file", "the JSON document must not be larger than 64 MiB");
+        return verb_fail(v, e, "file", CODED("apply.large", "the JSON document must not be larger than 64 MiB"));
     }
-    TRY(verb_fail_why(v, e, &why));
+    TRY(verb_fail_coded(v, e, "input.unreadable", &why));
     TRY(verb_state_parse(v, buf_slice(&text), io));
     if (verb_is_scoped(v) && strcmp(verb_state_tenant(io), verb_principal(v)->scope) != 0) {
-        return verb_fail(v, ERR_NOTFOUND, NULL, "not found");
+        return verb_fail(v, ERR_NOTFOUND, NULL, CODED("unknown_name", "not found"));
     }
     return OK;
 }

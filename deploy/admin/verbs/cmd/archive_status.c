@@ -128,17 +128,22 @@ static void status_give(struct verb *v, const struct status *s)
 static void copies_warn(struct verb *v, const Pb__ReadArchiveStatusResult *t)
 {
     if (t->messages > 0 && !t->configured) {
-        verb_warn(v, "archived attachments cannot be read, since archive.url is not set");
+        verb_warn(v, CODED("archive.no_url", "archived attachments cannot be read, since archive.url is not set"));
     }
     if (t->lost > 0) {
-        verb_warn(v, "some packs have no intact copy in the archive (a pack is an object that contains attachments); "
-                     "run `pillarbox ctl archive verify` to list those packs");
+        verb_warn(
+            v, CODED("archive.packs_lost",
+                     "some packs have no intact copy in the archive (a pack is an object that contains attachments); "
+                     "run `pillarbox ctl archive verify` to list those packs"));
     }
     if (t->single > 0) {
-        verb_warn(v,
-                  "some packs (objects that contain attachments) have only one copy in the archive. Backups do not "
-                  "contain those attachments, so losing the bucket would lose them. To create second copies, set "
-                  "archive.second_url, run `pillarbox ctl archive claim`, and then run `pillarbox ctl archive verify`");
+        verb_warn(
+            v,
+            CODED(
+                "archive.single_copies",
+                "some packs (objects that contain attachments) have only one copy in the archive. Backups do not "
+                "contain those attachments, so losing the bucket would lose them. To create second copies, set "
+                "archive.second_url, run `pillarbox ctl archive claim`, and then run `pillarbox ctl archive verify`"));
     }
 }
 

@@ -37,10 +37,11 @@ static enum err rule_edit_add(struct verb *v, const char *param, struct verb_aut
         TRY(verb_autoexpunge_age_check(v, verb_param_find(v->def, param), age, &edit.age_ms));
     }
     if (edit.age_ms != 0 && edit.age_ms < DAY_MS) {
-        verb_warn(v, "the age %s is less than a day", verb_safe(&v->arena, age));
+        verb_warn(v, CODED("autoexpunge.under_a_day age", "the age %s is less than a day"), verb_safe(&v->arena, age));
     }
     if (io->n == AUTOEXPUNGE_EDITS_MAX) {
-        return verb_refuse(v, param, "a user or a domain can have at most %d rules", AUTOEXPUNGE_RULES_MAX);
+        return verb_refuse(v, param, CODED("autoexpunge.limit most", "a user or a domain can have at most %d rules"),
+                           AUTOEXPUNGE_RULES_MAX);
     }
     io->list[io->n++] = edit;
     return OK;
@@ -61,7 +62,8 @@ static enum err rule_mailbox_check(struct verb *v, const Pb__ResolvedTarget *use
     const enum err e = verb_mailboxes(v, (struct shard_id){user->shard}, (struct account_id){user->account}, name,
                                       rule_mailbox_found, name);
     if (e == ERR_NOTFOUND) {
-        verb_warn(v, "the user has no folder named %s at the moment", verb_safe(&v->arena, name));
+        verb_warn(v, CODED("autoexpunge.no_folder folder", "the user has no folder named %s at the moment"),
+                  verb_safe(&v->arena, name));
     }
     return store_optional(e);
 }
@@ -78,7 +80,9 @@ static enum err named_rule_add(struct verb *v, const struct verb_setting_owner *
 {
     struct slice canonical;
     if (rule.mailbox.n > RULE_MAILBOX_BYTES_MAX || name_canonical(&v->arena, rule.mailbox, &canonical) != OK) {
-        return verb_refuse(v, rule.param, "a folder's name must have up to 255 bytes, and look like Lists/News");
+        return verb_refuse(
+            v, rule.param,
+            CODED("autoexpunge.bad_folder", "a folder's name must have up to 255 bytes, and look like Lists/News"));
     }
     char *name = arena_slice_str(&v->arena, canonical);
     TRY_ALLOC(name);
@@ -96,7 +100,9 @@ static enum err named_rules_add(struct verb *v, const struct verb_setting_owner 
     for (size_t i = 0; i < listed.n; i++) {
         const char *equals = strrchr(listed.list[i], '=');
         if (equals == NULL) {
-            return verb_refuse(v, "mailboxes", "each rule must be written as NAME=AGE, such as Lists/News=90d");
+            return verb_refuse(
+                v, "mailboxes",
+                CODED("autoexpunge.bad_rule", "each rule must be written as NAME=AGE, such as Lists/News=90d"));
         }
         const struct slice name = slice_make(listed.list[i], (size_t)(equals - listed.list[i]));
         TRY(named_rule_add(v, owner, (struct named_rule){"mailboxes", name, equals + 1}, io));
@@ -105,7 +111,7 @@ static enum err named_rules_add(struct verb *v, const struct verb_setting_owner 
         return OK;
     }
     if (!verb_given(v, "after") && !verb_cleared(v, "after")) {
-        return verb_misuse(v, "after", "--mailbox also requires --after");
+        return verb_misuse(v, "after", CODED("autoexpunge.needs_age", "--mailbox also requires --after"));
     }
     const struct named_rule rule = {"mailbox", slice_str(verb_text(v, "mailbox")), verb_text(v, "after")};
     return named_rule_add(v, owner, rule, io);
@@ -136,11 +142,12 @@ static enum err autoexpunge_set_run(struct verb *v)
     }
     TRY(named_rules_add(v, &owner, &edits));
     if (edits.n == 0 && !edits.replaces_mailboxes && verb_form(v) != FORM_DATA) {
-        return verb_misuse(v, NULL, "--trash, --junk or --mailbox must be given");
+        return verb_misuse(v, NULL, CODED("autoexpunge.nothing_given", "--trash, --junk or --mailbox must be given"));
     }
     TRY(verb_autoexpunge_change(v, &owner, &edits));
     if (edits_remove_mail(&edits) && verb_expunge_will_be_permanent(v)) {
-        verb_warn(v, "autoexpunge deletes messages permanently, because storage.undelete_retention is 0");
+        verb_warn(v, CODED("autoexpunge.permanent",
+                           "autoexpunge deletes messages permanently, because storage.undelete_retention is 0"));
     }
     return verb_autoexpunge_give(v, &owner);
 }

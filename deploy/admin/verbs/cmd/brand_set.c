@@ -10,9 +10,9 @@ static enum err brand_name_check(struct verb *v, const struct verb_param *p, con
 {
     (void)out;
     if (!brand_name_valid(slice_str(text))) {
-        return verb_fail(
-            v, ERR_INVAL, p->name,
-            "the brand name must be at most 80 bytes long, without control characters or leading or trailing spaces");
+        return verb_fail(v, ERR_INVAL, p->name,
+                         CODED("brand_name", "the brand name must be at most 80 bytes long, without control characters "
+                                             "or leading or trailing spaces"));
     }
     return OK;
 }
@@ -21,7 +21,8 @@ static enum err brand_color_check(struct verb *v, const struct verb_param *p, co
 {
     (void)out;
     if (!brand_color_valid(slice_str(text))) {
-        return verb_fail(v, ERR_INVAL, p->name, "the colour must be in hexadecimal notation, such as #0a7d55");
+        return verb_fail(v, ERR_INVAL, p->name,
+                         CODED("brand_color", "the colour must be in hexadecimal notation, such as #0a7d55"));
     }
     return OK;
 }
@@ -32,7 +33,8 @@ static enum err brand_url_check(struct verb *v, const struct verb_param *p, cons
     if (!brand_url_valid(slice_str(text))) {
         return verb_fail(
             v, ERR_INVAL, p->name,
-            "the URL must begin with https:// or http://, and must consist of at most 240 ASCII characters");
+            CODED("brand_url",
+                  "the URL must begin with https:// or http://, and must consist of at most 240 ASCII characters"));
     }
     return OK;
 }
@@ -63,13 +65,15 @@ static enum err logo_read(struct verb *v, struct buf *out)
         e = b64_decode(out, slice_trim(buf_slice(&input)));
     }
     if (e == ERR_LIMIT || out->len > BRAND_LOGO_BYTES_MAX) {
-        return verb_fail(v, ERR_INVAL, "logo",
-                         "the logo must not be larger than 60 KiB; the console can scale a larger image down for you");
+        return verb_fail(
+            v, ERR_INVAL, "logo",
+            CODED("brand_logo_size",
+                  "the logo must not be larger than 60 KiB; the console can scale a larger image down for you"));
     }
     if (e == ERR_INVAL || (e == OK && brand_logo_type(buf_slice(out)) == NULL)) {
-        return verb_fail(v, ERR_INVAL, "logo", "the logo must be a PNG or JPEG file");
+        return verb_fail(v, ERR_INVAL, "logo", CODED("brand_logo_type", "the logo must be a PNG or JPEG file"));
     }
-    return verb_fail_why(v, e, &why);
+    return verb_fail_coded(v, e, "input.unreadable", &why);
 }
 
 /* PUT too keeps what it leaves out, so that it need not carry the logo each time. */

@@ -66,10 +66,12 @@ static enum err pause_find(struct verb *v, struct certificate_list_listing *l)
     if (account != NULL && account->acme_account->paused_until_s > l->now_s) {
         l->earliest_s = account->acme_account->paused_until_s;
         local_time_format(l->earliest_s, until);
-        verb_warn_plain(v,
-                        "all certificate orders are paused until %s, because the certificate authority has failed or "
-                        "is rate-limiting this cluster",
-                        until);
+        verb_warn_plain(
+            v,
+            CODED("certificate.paused until",
+                  "all certificate orders are paused until %s, because the certificate authority has failed or "
+                  "is rate-limiting this cluster"),
+            until);
     }
     return OK;
 }
@@ -95,9 +97,9 @@ static enum err certificate_list_run(struct verb *v)
         return domain_name_rows(v, &l);
     }
     if (verb_is_scoped(v)) {
-        return verb_fail(
-            v, ERR_PERM, NULL,
-            "listing the certificates of all domains requires the provider role; name one of your domains instead");
+        return verb_fail(v, ERR_PERM, NULL,
+                         CODED("certificate.needs_domain", "listing the certificates of all domains requires the "
+                                                           "provider role; name one of your domains instead"));
     }
     TRY(verb_setting_list(v, PB__SETTING_KIND__SETTING_ACME_HOST, name_rows, &l));
     return verb_setting_list(v, PB__SETTING_KIND__SETTING_ACME_DOMAIN, name_rows, &l);

@@ -116,7 +116,8 @@ VERB(certificate_renew) = {
     .help = "order a certificate through ACME now, for a host name or for all host names of a domain; this also ends "
             "the pause that follows failed orders",
     .params = certificate_renew_params,
-    .missing = "no certificate for this name is managed through ACME (see `pillarbox ctl certificate list`)",
+    .missing = PHRASE("no_certificate",
+                      "no certificate for this name is managed through ACME (see `pillarbox ctl certificate list`)"),
     .errors = {VERB_SETTING_TOO_LARGE},
     .run = certificate_renew_run,
     .route = "POST /v1/domains/{domain}/certificates/renew",

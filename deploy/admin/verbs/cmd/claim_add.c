@@ -52,7 +52,8 @@ static enum err proof_look_up(struct verb *v, struct claiming *c, const char *to
     enum err e = verb_claim_look_up(&dns, c->domain, token, io_found);
     c->state.checked = e == OK;
     if (e != OK) {
-        verb_warn_on(v, c->domain, "DNS gave no answer (%s); try again later", err_text(e));
+        verb_warn_on(v, c->domain, CODED("domain.no_answer error", "DNS gave no answer (%p); try again later"),
+                     NESTED_ERR(e));
     }
     return OK;
 }
@@ -60,8 +61,9 @@ static enum err proof_look_up(struct verb *v, struct claiming *c, const char *to
 static enum err taken_fail(struct verb *v, const struct claiming *c)
 {
     verb_code(v, "domain_taken");
-    return verb_fail_on(v, ERR_EXISTS, "domain", c->domain,
-                        "the domain is already hosted here for another owner; ask your provider to transfer it");
+    return verb_fail_on(
+        v, ERR_EXISTS, "domain", c->domain,
+        CODED("domain.taken", "the domain is already hosted here for another owner; ask your provider to transfer it"));
 }
 
 /* ERR_EXISTS: the domain stays with its holder, also if DNS has the records of both. */
@@ -93,10 +95,12 @@ static enum err pending_take(struct verb *v, struct claiming *c)
     TRY(yielding_check(v, c, &held.hosted));
     c->state.granted = verb_yield(v, &held.hosted, c->tenant.id, why) == OK;
     if (!c->state.granted) {
-        verb_warn_on(v, c->domain,
-                     "ownership of the domain is proven, but the domain has not been released yet by the tenant that "
-                     "currently has it (%s); try again later",
-                     verb_is_scoped(v) ? "another customer had ordered it" : why);
+        verb_warn_on(
+            v, c->domain,
+            CODED("claim.not_released diagnosis",
+                  "ownership of the domain is proven, but the domain has not been released yet by the tenant that "
+                  "currently has it (%s); try again later"),
+            verb_is_scoped(v) ? "another customer had ordered it" : why);
     }
     return OK;
 }

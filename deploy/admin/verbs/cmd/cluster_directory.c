@@ -6,10 +6,12 @@
 static enum err nodes_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     if (slice_u64(slice_str(text), out) != OK || *out == 0 || *out > DIR_DIRECTORY_REPLICAS_MAX) {
-        return verb_fail(v, ERR_INVAL, p->name,
-                         "the directory must be stored on 1 to %d nodes; the directory is shard 0, which lists the "
-                         "domains and users",
-                         DIR_DIRECTORY_REPLICAS_MAX);
+        return verb_fail(
+            v, ERR_INVAL, p->name,
+            CODED("cluster.directory_replicas most",
+                  "the directory must be stored on 1 to %d nodes; the directory is shard 0, which lists the "
+                  "domains and users"),
+            DIR_DIRECTORY_REPLICAS_MAX);
     }
     return OK;
 }

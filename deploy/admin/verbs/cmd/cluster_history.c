@@ -129,9 +129,11 @@ static void node_give(struct verb *v, struct backend *b, struct verb_node node, 
         hour_add(&own, answer);
         hour_add(cluster, answer);
     } else {
-        verb_warn(
-            v, "node %" PRIu64 " has not answered, or runs an older version, so its traffic is missing from the totals",
-            node.id);
+        verb_warn(v,
+                  CODED("cluster.traffic_missing node",
+                        "node %" PRIu64
+                        " has not answered, or runs an older version, so its traffic is missing from the totals"),
+                  node.id);
     }
     VERB_ROW(v, {"node", .number = node.id}, {"answered", .flag = own.first_ms != 0},
              {"samples", .rows = hour_rows, .of = &own});

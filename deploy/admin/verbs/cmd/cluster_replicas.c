@@ -5,9 +5,11 @@
 static enum err odd_number_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     if (strlen(text) != 1 || strchr("135", text[0]) == NULL) {
-        return verb_fail(v, ERR_INVAL, p->name,
-                         "the number of replicas must be 1, 3 or 5; an even number tolerates no more failures than the "
-                         "odd number below it");
+        return verb_fail(
+            v, ERR_INVAL, p->name,
+            CODED("cluster.replicas",
+                  "the number of replicas must be 1, 3 or 5; an even number tolerates no more failures than the "
+                  "odd number below it"));
     }
     return slice_u64(slice_str(text), out);
 }

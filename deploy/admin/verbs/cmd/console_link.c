@@ -65,7 +65,7 @@ static enum err link_user_bind(struct verb *v, Pb__Token *link)
     TRY(verb_account_read(v, (struct shard_id){user->shard}, (struct account_id){user->account}, &row));
     if (row->disabled) {
         verb_code(v, "disabled");
-        return verb_fail(v, ERR_LOCKED, "scope", "the user is disabled");
+        return verb_fail(v, ERR_LOCKED, "scope", CODED("sign_in.disabled", "the user is disabled"));
     }
     link->scope_version = row->version;
     return verb_administrator_guard(v, "scope", link->scope);
@@ -76,7 +76,9 @@ static enum err link_make(struct verb *v, Pb__Token *link, struct token_secret *
     const uint64_t valid_ms = verb_number(v, "valid");
     TRY(verb_rights_take(v, link));
     if (valid_ms == 0 || valid_ms > VALID_MS_MAX) {
-        return verb_refuse(v, "valid", "a sign-in link must be valid for more than 0 seconds and at most 7 days");
+        return verb_refuse(
+            v, "valid",
+            CODED("console_link.lifetime", "a sign-in link must be valid for more than 0 seconds and at most 7 days"));
     }
     const int64_t expires_s = (int64_t)((clock_wall_ms(clock_system()) + valid_ms + 999) / 1000);
     link->kind = PB__TOKEN_KIND__TOKEN_LINK;
@@ -99,9 +101,11 @@ static enum err console_link_run(struct verb *v)
     const char *url = NULL;
     TRY(link_base_find(v, &base));
     if (base == NULL && verb_form(v) == FORM_LINES) {
-        return verb_fail(v, ERR_INVAL, "url",
-                         "cannot create a sign-in link, because the console has no address configured; set api.url or "
-                         "api.listen, or use --url");
+        return verb_fail(
+            v, ERR_INVAL, "url",
+            CODED("console_link.no_url",
+                  "cannot create a sign-in link, because the console has no address configured; set api.url or "
+                  "api.listen, or use --url"));
     }
     TRY(link_make(v, &link, &secret));
     if (base != NULL) {

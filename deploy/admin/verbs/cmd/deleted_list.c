@@ -78,9 +78,11 @@ static enum err group_count(struct verb *v, const struct verb_kept *kept, void *
     struct deleted_groups *all = user;
     struct deleted_group *g = group_find(all, kept->key);
     if (g == NULL && all->n == GROUPS_MAX) {
-        return verb_fail(v, ERR_LIMIT, "since",
-                         "there are too many groups of deleted messages to list; use --since and --until to select a "
-                         "shorter period");
+        return verb_fail(
+            v, ERR_LIMIT, "since",
+            CODED("deleted.many_groups",
+                  "there are too many groups of deleted messages to list; use --since and --until to select a "
+                  "shorter period"));
     }
     if (g == NULL) {
         g = &all->list[all->n++];

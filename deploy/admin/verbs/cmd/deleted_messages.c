@@ -56,7 +56,9 @@ static enum err deleted_words_take(struct verb *v, struct deleted_page *p)
     const struct slice given = slice_trim(slice_str(verb_text(v, "search")));
     enum utf8_stop stop;
     if (given.n > DELETED_SEARCH_BYTES_MAX || utf8_valid_bytes(given, &stop) < given.n) {
-        return verb_refuse(v, "search", "the words to search for must be valid UTF-8 of at most 1000 bytes");
+        return verb_refuse(
+            v, "search",
+            CODED("deleted.bad_search", "the words to search for must be valid UTF-8 of at most 1000 bytes"));
     }
     if (given.n == 0) {
         return OK;
@@ -139,7 +141,8 @@ static enum err reader_check(struct verb *v)
         return OK;
     }
     return verb_fail(v, ERR_PERM, NULL,
-                     "only the user who owns the mailbox may see the senders and subjects of deleted mail");
+                     CODED("deleted.owner_only",
+                           "only the user who owns the mailbox may see the senders and subjects of deleted mail"));
 }
 
 static enum err deleted_messages_run(struct verb *v)
@@ -149,7 +152,8 @@ static enum err deleted_messages_run(struct verb *v)
     struct verb_kept_key key = {.ms = 0};
     arena_init(&page.arena, DELETED_SCRATCH_BYTES);
     if (verb_given(v, "after") && verb_kept_id_parse(verb_text(v, "after"), &key) != OK) {
-        return verb_refuse(v, "after", "the cursor given in --after is not valid for this list");
+        return verb_refuse(v, "after",
+                           CODED("audit.bad_cursor", "the cursor given in --after is not valid for this list"));
     }
     TRY(deleted_words_take(v, &page));
     TRY(verb_kept_open(v, &walk));

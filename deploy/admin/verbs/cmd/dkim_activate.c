@@ -32,7 +32,9 @@ static enum err check_published(struct verb *v, struct verb_dkim *d, const struc
     }
     verb_code(v, "not_in_dns");
     return verb_fail_on(v, ERR_NOPARENT, NULL, d->stored,
-                        "%s: %s. Publish what `domain dns` prints and try again, or add --force", r.name, verdict.why);
+                        CODED("domain.key_unpublished name error",
+                              "%s: %p. Publish what `domain dns` prints and try again, or add --force"),
+                        r.name, NESTED(phrase_in(&verdict.why)));
 }
 
 static enum err activate_one(struct verb *v, struct verb_dkim *d, const struct activation *a, Pb__DkimKey *key)
@@ -62,7 +64,8 @@ static enum err activate_keys(struct verb *v, struct verb_dkim *d, void *user)
     }
     if (dkim_ring_count(&d->ring, DKIM_SIGNING, d->now_s) == 0) {
         return verb_fail_on(v, ERR_NOTFOUND, NULL, d->stored,
-                            "the domain has no pending DKIM key to activate (see `pillarbox ctl dkim rotate`)");
+                            CODED("dkim.none_pending",
+                                  "the domain has no pending DKIM key to activate (see `pillarbox ctl dkim rotate`)"));
     }
     return OK;
 }

@@ -13,8 +13,9 @@ static enum err selector_check(struct verb *v, const struct verb_param *p, const
     (void)out;
     if (!dkim_selector_valid(text) || strcasestr(text, "._domainkey") != NULL) {
         return verb_fail(v, ERR_INVAL, p->name,
-                         "the selector must be only the part before ._domainkey, and must consist of at most 63 "
-                         "letters, digits, '-', '_' and '.'");
+                         CODED("dkim.bad_selector",
+                               "the selector must be only the part before ._domainkey, and must consist of at most 63 "
+                               "letters, digits, '-', '_' and '.'"));
     }
     return OK;
 }
@@ -51,7 +52,7 @@ static enum err dkim_import_run(struct verb *v)
     struct verb_dkim d;
     Pb__DkimKey key = PB__DKIM_KEY__INIT;
     SCOPED_BUF(why, WHY_BYTES_MAX);
-    TRY(verb_fail_why(v, key_read(v, &key, &why), &why));
+    TRY(verb_fail_coded(v, key_read(v, &key, &why), "dkim.bad_key", &why));
     TRY(verb_dkim_open(v, verb_text(v, "domain"), &d));
     TRY(verb_report(v, verb_dkim_change(v, &d, add_imported, &key), d.stored));
     return verb_dkim_pending_rows(v, &d);

@@ -16,15 +16,18 @@ static enum err remove_key(struct verb *v, struct verb_dkim *d, void *user)
     enum dkim_state state = dkim_state_of(key, d->now_s);
     if (state == DKIM_SIGNING && !verb_given(v, "force")) {
         verb_code(v, "key_in_use");
-        return verb_fail_on(v, ERR_NONEMPTY, "selector", d->stored,
-                            "the key still signs the domain's mail, so it cannot be deleted; replace it with `dkim "
-                            "rotate` first, or add --force");
+        return verb_fail_on(
+            v, ERR_NONEMPTY, "selector", d->stored,
+            CODED("dkim.signing",
+                  "the key still signs the domain's mail, so it cannot be deleted; replace it with `dkim "
+                  "rotate` first, or add --force"));
     }
     if (state == DKIM_RETIRED && !verb_given(v, "force")) {
         verb_code(v, "key_in_use");
         return verb_fail_on(
             v, ERR_NONEMPTY, "selector", d->stored,
-            "mail signed with this key may still be in transit; wait until the key has expired, or add --force");
+            CODED("dkim.in_transit",
+                  "mail signed with this key may still be in transit; wait until the key has expired, or add --force"));
     }
     dkim_ring_remove(&d->ring, key);
     return OK;

@@ -18,8 +18,9 @@ static const struct verb_param domain_alias_params[] = {
 static enum err hosted_find(struct verb *v, const char *param, const char **out)
 {
     const char *domain = verb_text(v, param);
-    return verb_missing(v, verb_domain_find(v, domain, out), domain,
-                        "the domain is not hosted here yet (see `pillarbox ctl domain add`)");
+    return verb_missing(
+        v, verb_domain_find(v, domain, out), domain,
+        PHRASE("domain_not_ours", "the domain is not hosted here yet (see `pillarbox ctl domain add`)"));
 }
 
 static enum err domain_alias_run(struct verb *v)

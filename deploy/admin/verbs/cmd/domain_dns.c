@@ -87,7 +87,8 @@ static enum err gather_host(struct verb *v, const struct config *config, const s
     if (zone_host_parse(name, &v->arena, &f->host) != OK) {
         verb_code(v, "no_hostname");
         if (f->for_customer) {
-            return EXPLAIN(why, ERR_INVAL, "the server has no public host name yet; ask your provider");
+            return verb_fail(v, ERR_INVAL, NULL,
+                             CODED("dns.no_host", "the server has no public host name yet; ask your provider"));
         }
         return EXPLAIN(why, ERR_INVAL,
                        "the configured hostname is '%s', which cannot be used in DNS records; pass the frontends' "
@@ -176,7 +177,7 @@ static void comment_say(struct verb *v, const struct zone_record *r)
     if (r->note == NULL) {
         verb_say(v, "; %s%s", zone_purpose_name(r->purpose), left_out);
     } else {
-        verb_say(v, "; %s%s: %s", zone_purpose_name(r->purpose), left_out, r->note);
+        verb_say(v, "; %s%s: %s", zone_purpose_name(r->purpose), left_out, phrase_text(r->note));
     }
 }
 
@@ -189,7 +190,7 @@ static enum err zone_give(struct verb *v, const struct zone *z)
         if (i > 0 && new_purpose) {
             verb_say(v, "%s", "");
         }
-        if (new_purpose || !slice_eq_str(slice_str(r->note), r[-1].note)) {
+        if (new_purpose || !slice_eq_str(slice_str(phrase_text(r->note)), phrase_text(r[-1].note))) {
             comment_say(v, r);
         }
         if (r->value != NULL) {
@@ -205,7 +206,7 @@ static void verdict_give(struct verb *v, const struct zone_record *r, const stru
     verb_zone_row(v, r, verdict);
     if (verdict->status != ZONE_SKIPPED || r->purpose != ZONE_AUTOCONFIG) {
         verb_say(v, "%s\t%s\t%s%s%s", zone_status_name(verdict->status), zone_purpose_name(r->purpose), r->name,
-                 verdict->why[0] != '\0' ? "\t" : "", verdict->why);
+                 phrase_buf_is_empty(&verdict->why) ? "" : "\t", phrase_text(phrase_in(&verdict->why)));
     }
 }
 
@@ -244,13 +245,13 @@ static enum err domain_dns_run(struct verb *v)
     SCOPED_BUF(why, TEXT_BYTES_MAX);
     enum err e = params_read(v, &facts, &spf, &why);
     if (e != OK) {
-        return verb_fail_as(v, VERB_REFUSED, verb_fail_why(v, e, &why));
+        return verb_fail_as(v, VERB_REFUSED, verb_fail_coded(v, e, "dns.bad_option", &why));
     }
     TRY(verb_dkim_open(v, verb_text(v, "domain"), &d));
     TRY(verb_config(v, &config));
     facts.domain = d.domain;
     facts.now_s = d.now_s;
-    TRY(verb_fail_why(v, zone_gather(v, &config, buf_slice(&spf), &facts, &zone, &why), &why));
+    TRY(verb_fail_coded(v, zone_gather(v, &config, buf_slice(&spf), &facts, &zone, &why), "dns.bad_settings", &why));
     if (verb_given(v, "check")) {
         return zone_compare(v, &config, &zone);
     }

@@ -143,10 +143,12 @@ static enum err mx_survey_end(struct verb *v, const struct mx_survey *s)
     if (!s->catches_mail) {
         return verb_fail_as(v, VERB_UNDECIDED, ERR_UNAVAILABLE);
     }
-    return verb_fail(v, ERR_INVAL, NULL,
-                     "some domains have MX records that point to other servers, but mail that local users send to "
-                     "those domains is still delivered here, to this cluster's mailboxes. To send that mail to the "
-                     "servers in the MX records instead, run `pillarbox ctl domain set DOMAIN --follow-mx`");
+    return verb_fail(
+        v, ERR_INVAL, NULL,
+        CODED("domain.moved",
+              "some domains have MX records that point to other servers, but mail that local users send to "
+              "those domains is still delivered here, to this cluster's mailboxes. To send that mail to the "
+              "servers in the MX records instead, run `pillarbox ctl domain set DOMAIN --follow-mx`"));
 }
 
 static enum err domain_moved_run(struct verb *v)
@@ -161,8 +163,9 @@ static enum err domain_moved_run(struct verb *v)
     if (s.own.n == 0) {
         verb_code(v, "no_hostname");
         return verb_fail(v, ERR_INVAL, NULL,
-                         "cannot check the MX records, because the server has no public host name; set one with "
-                         "`pillarbox ctl public set`");
+                         CODED("domain.moved_no_host",
+                               "cannot check the MX records, because the server has no public host name; set one with "
+                               "`pillarbox ctl public set`"));
     }
     TRY(verb_zone_dns_open(v, &config, &dns));
     s.dns = dns;

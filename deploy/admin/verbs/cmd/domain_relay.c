@@ -87,18 +87,25 @@ static enum err names_choose(struct verb *v, struct relaying *r, struct verb_set
             continue;
         }
         if (parts.local.n == 0) {
-            return verb_fail_on(v, ERR_PERM, "address", r->domain,
-                                "the relay list cannot contain the whole domain; use --all to relay all addresses");
+            return verb_fail_on(
+                v, ERR_PERM, "address", r->domain,
+                CODED("relay.whole_domain",
+                      "the relay list cannot contain the whole domain; use --all to relay all addresses"));
         }
         addresses.list[i][parts.local.n] = '\0';
         addresses.list[n++] = addresses.list[i];
     }
     if (n == 0) {
-        return verb_fail_on(v, ERR_PERM, "address", r->domain,
-                            "no address of this domain was given, so its list of relayed addresses was not changed");
+        return verb_fail_on(
+            v, ERR_PERM, "address", r->domain,
+            CODED("relay.unchanged",
+                  "no address of this domain was given, so its list of relayed addresses was not changed"));
     }
     if (n < addresses.n) {
-        verb_warn(v, "number of addresses left out because they belong to other domains: %zu", addresses.n - n);
+        verb_warn(
+            v,
+            CODED("relay.left_out addresses", "number of addresses left out because they belong to other domains: %zu"),
+            addresses.n - n);
     }
     r->names = verb_set_of(addresses.list, n);
     return OK;
@@ -108,8 +115,9 @@ static enum err names_read(struct verb *v, struct relaying *r, struct import_set
 {
     struct verb_set addresses;
     if (r->action->edit != verb_relayed_replace && r->old != VERB_RELAYED_LISTED) {
-        return verb_fail_on(v, ERR_PERM, r->action->param, r->domain,
-                            "the domain has no list of relayed addresses; create one with --only");
+        return verb_fail_on(
+            v, ERR_PERM, r->action->param, r->domain,
+            CODED("relay.no_list", "the domain has no list of relayed addresses; create one with --only"));
     }
     TRY(verb_items_read(v, "address", import_item_relayed, set, &addresses));
     return names_choose(v, r, addresses);
@@ -229,7 +237,9 @@ static enum err relaying_set(struct verb *v, struct relaying *r)
     }
     enum err e = relaying_change(v, r);
     if (e == ERR_LIMIT) {
-        return verb_fail(v, e, "address", "the domain's list of relayed addresses cannot be larger than about 4 MB");
+        return verb_fail(
+            v, e, "address",
+            CODED("relay.large", "the domain's list of relayed addresses cannot be larger than about 4 MB"));
     }
     return e;
 }

@@ -125,10 +125,10 @@ static bool counterpart_is_free(struct verb *v, const struct counterpart *t, con
 static void conflict_say(struct verb *v, struct renaming *r, const char *name)
 {
     r->conflicts++;
-    verb_warn(
-        v,
-        "%s is taken by an existing user or alias, so the matching address of the old domain cannot be renamed to it",
-        name);
+    verb_warn(v,
+              CODED("domain.rename_taken address", "%s is taken by an existing user or alias, so the matching address "
+                                                   "of the old domain cannot be renamed to it"),
+              name);
 }
 
 static enum err user_check(struct verb *v, const Pb__DirectoryItem *item, void *user)
@@ -242,9 +242,11 @@ static enum err names_check(struct verb *v, struct renaming *r)
     }
     if (r->conflicts > 0) {
         verb_code(v, "address_taken");
-        return verb_fail(v, ERR_EXISTS, "new_domain",
-                         "nothing was changed because some addresses already exist in the new domain; rename or remove "
-                         "those addresses first");
+        return verb_fail(
+            v, ERR_EXISTS, "new_domain",
+            CODED("domain.rename_conflicts",
+                  "nothing was changed because some addresses already exist in the new domain; rename or remove "
+                  "those addresses first"));
     }
     if (!limited) {
         return OK;
@@ -303,8 +305,9 @@ static enum err other_rename_check(struct verb *v, struct renaming *r, const cha
     TRY(verb_in_scope(v, third, &known));
     return verb_fail(
         v, ERR_LOCKED, NULL,
-        "a rename between %s and %s is not finished; repeat that `domain rename` command to finish it first", domain,
-        known ? third : "another domain");
+        CODED("domain.rename_unfinished domain other",
+              "a rename between %s and %s is not finished; repeat that `domain rename` command to finish it first"),
+        domain, known ? third : "another domain");
 }
 
 static enum err record_write(struct verb *v, const struct renaming *r, bool finished)
@@ -629,10 +632,12 @@ static enum err spelled_once(struct verb *v, const char *stored)
         TRY_ALLOC(found);
         TRY(verb_domain_find(v, found, &found));
         if (strcmp(found, stored) != 0) {
-            return verb_fail(v, ERR_EXISTS, "domain",
-                             "%s is stored in two spellings, Unicode and Punycode, as two separate domains; merge the "
-                             "two domains before you rename either",
-                             verb_text(v, "domain"));
+            return verb_fail(
+                v, ERR_EXISTS, "domain",
+                CODED("domain.two_spellings domain",
+                      "%s is stored in two spellings, Unicode and Punycode, as two separate domains; merge the "
+                      "two domains before you rename either"),
+                verb_text(v, "domain"));
         }
     }
     return OK;
@@ -665,7 +670,8 @@ static enum err domain_rename_run(struct verb *v)
     struct renaming r = {.names.keep_old = !verb_given(v, "no_alias"), .record = PB__DOMAIN_RENAME__INIT};
     TRY(domains_find(v, from, to, &r));
     if (strcmp(r.old_domain, r.new_domain) == 0) {
-        return verb_fail(v, ERR_INVAL, "new_domain", "%s and %s are the same domain", from, to);
+        return verb_fail(v, ERR_INVAL, "new_domain", CODED("domain.same first second", "%s and %s are the same domain"),
+                         from, to);
     }
     enum err e = verb_tenant_refusal(v, domain_rename(v, &r), to, (struct verb_growth){.users = 1});
     if (e != OK && r.begun) {
@@ -678,10 +684,12 @@ static enum err domain_rename_run(struct verb *v)
     verb_say(v, "Users log in with their new addresses. %s %s.\nPublish what `pillarbox ctl domain dns %s` prints.",
              r.old_domain, r.names.keep_old ? "still gets mail, by aliases" : "was removed", r.new_domain);
     if (!r.names.keep_old) {
-        verb_warn(v,
+        verb_warn(
+            v,
+            CODED("domain.rename_scripts old new",
                   "Sieve scripts and IMAP subscriptions that name %s were not updated and no longer work; users must "
-                  "change them to %s",
-                  r.old_domain, r.new_domain);
+                  "change them to %s"),
+            r.old_domain, r.new_domain);
     }
     return OK;
 }
@@ -694,7 +702,8 @@ VERB(domain_rename) = {
     .params = domain_rename_params,
     .fields = domain_rename_fields,
     .missing = VERB_NO_SUCH_DOMAIN,
-    .errors = {{ERR_STALE, "the owner of the old or the new domain changed during the rename"}},
+    .errors = {{ERR_STALE,
+                PHRASE("domain.rename_owner", "the owner of the old or the new domain changed during the rename")}},
     .run = domain_rename_run,
     .route = "POST /v1/domains/{domain}/rename",
     .role = ROLE_TENANT,

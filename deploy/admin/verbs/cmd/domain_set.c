@@ -101,12 +101,14 @@ static enum err relayed_plan(struct verb *v, struct domain_change *c)
         return OK;
     }
     if (!verb_has_role(v, ROLE_OPERATOR)) {
-        return verb_fail(v, ERR_PERM, "relayed", "this operation requires the operator role");
+        return verb_fail(v, ERR_PERM, "relayed", CODED("rights.operator", "this operation requires the operator role"));
     }
     if (c->now.relayed == VERB_RELAYED_LISTED) {
-        return verb_fail(v, ERR_INVAL, "relayed",
-                         "relaying cannot be set to `listed` without a list of addresses; create the list with `domain "
-                         "relay --only`");
+        return verb_fail(
+            v, ERR_INVAL, "relayed",
+            CODED("relay.needs_list",
+                  "relaying cannot be set to `listed` without a list of addresses; create the list with `domain "
+                  "relay --only`"));
     }
     return verb_require(v, FEATURE_RECIPIENTS);
 }
@@ -136,16 +138,17 @@ static enum err alias_of_plan(struct verb *v, struct domain_change *c)
     }
     TRY(store_optional(verb_domain_owner(v, c->now.alias_of, &target)));
     if (target == NULL && verb_given(v, "alias_of")) {
-        return verb_fail_on(v, ERR_INVAL, "alias_of", c->now.alias_of, "the domain is not hosted here");
+        return verb_fail_on(v, ERR_INVAL, "alias_of", c->now.alias_of,
+                            CODED("domain.not_hosted", "the domain is not hosted here"));
     }
     if (target == NULL) {
         return OK;
     }
     if (t->from != 0 && t->from != t->to && target->tenant != t->to) {
         verb_code(v, "alias_domain");
-        return verb_fail_on(
-            v, ERR_EXISTS, "alias_of", t->domain,
-            "the domain cannot be an alias of another owner's domain; both domains must belong to the same tenant");
+        return verb_fail_on(v, ERR_EXISTS, "alias_of", t->domain,
+                            CODED("domain.alias_owner", "the domain cannot be an alias of another owner's domain; both "
+                                                        "domains must belong to the same tenant"));
     }
     snprintf(c->now.alias_of, sizeof(c->now.alias_of), "%s", target->name);
     if (strcmp(c->now.alias_of, c->old.alias_of) == 0) {
@@ -179,9 +182,9 @@ static enum err pending_plan(struct verb *v, struct domain_change *c)
     }
     c->proves = verb_given(v, "pending") && t->pending;
     if (c->proves && verb_is_scoped(v)) {
-        return verb_fail(
-            v, ERR_PERM, "pending",
-            "this operation requires the provider role; a tenant must prove ownership of the domain with a DNS record");
+        return verb_fail(v, ERR_PERM, "pending",
+                         CODED("domain.needs_proof", "this operation requires the provider role; a tenant must prove "
+                                                     "ownership of the domain with a DNS record"));
     }
     return OK;
 }
@@ -193,7 +196,8 @@ static enum err routing_plan(struct verb *v, struct domain_change *c)
         return OK;
     }
     if (verb_is_scoped(v)) {
-        return verb_fail(v, ERR_PERM, "follow_mx", "this operation requires the provider role");
+        return verb_fail(v, ERR_PERM, "follow_mx",
+                         CODED("rights.provider", "this operation requires the provider role"));
     }
     return verb_require(v, FEATURE_MOVED_DOMAINS);
 }
@@ -201,7 +205,7 @@ static enum err routing_plan(struct verb *v, struct domain_change *c)
 static enum err change_plan(struct verb *v, struct domain_change *c)
 {
     if (verb_cleared(v, "tenant") && verb_is_scoped(v)) {
-        return verb_fail(v, ERR_PERM, "tenant", "this operation requires the provider role");
+        return verb_fail(v, ERR_PERM, "tenant", CODED("rights.provider", "this operation requires the provider role"));
     }
     TRY(relayed_plan(v, c));
     TRY(pending_plan(v, c));

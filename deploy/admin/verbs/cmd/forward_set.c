@@ -27,13 +27,16 @@ static enum err targets_take(struct verb *v, const char *user, const struct verb
     const struct verb_texts given = verb_texts(v, "target");
     *out = (struct verb_targets){.n = 0};
     if (given.n > FORWARD_TARGETS_MAX) {
-        return verb_fail(v, ERR_INVAL, "target", "a forward can have at most %d targets", FORWARD_TARGETS_MAX);
+        return verb_fail(v, ERR_INVAL, "target", CODED("forward.targets most", "a forward can have at most %d targets"),
+                         FORWARD_TARGETS_MAX);
     }
     for (size_t i = 0; i < given.n; i++) {
         if (verb_name_same(v, given.list[i], user)) {
-            return verb_fail(v, ERR_INVAL, "target",
-                             "%s is the user's own address, so it cannot be a forwarding target; keep a copy instead",
-                             user);
+            return verb_fail(
+                v, ERR_INVAL, "target",
+                CODED("forward.own address",
+                      "%s is the user's own address, so it cannot be a forwarding target; keep a copy instead"),
+                user);
         }
         if (verb_targets_find(v, old, given.list[i]) == old->n) { /* a target that the forward has already may stay */
             TRY(verb_forward_domain_check(v, "target", given.list[i]));

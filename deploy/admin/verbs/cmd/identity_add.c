@@ -4,9 +4,10 @@
 
 static enum err grant_add(struct verb *v, Pb__Identities *identities, char *address, size_t at)
 {
-    const char *problem = domain_name_problem(mail_address_split_str(address).domain, DOMAIN_REMOTE);
+    const struct phrase *problem = domain_name_problem(mail_address_split_str(address).domain, DOMAIN_REMOTE);
     if (problem != NULL) {
-        return verb_fail(v, ERR_INVAL, "address", "'%s': %s", address, problem);
+        return verb_fail(v, ERR_INVAL, "address", CODED("value.invalid value reason", "'%s': %p"), address,
+                         NESTED(problem));
     }
     if (at == identities->n_grants) {
         identities->grants[identities->n_grants++] = address;

@@ -25,13 +25,15 @@ static enum err node_request(struct verb *v, const struct verb_index *x, const s
     if (r->state == PB__INDEX_STATE__INDEX_NO_ROOM) {
         return verb_fail(
             v, ERR_FULL, NULL,
-            "node %" PRIu64
-            ": there is not enough free space for the full-text index (see index.no_room in the node's log)",
+            CODED("index.no_room node",
+                  "node %" PRIu64
+                  ": there is not enough free space for the full-text index (see index.no_room in the node's log)"),
             node->id);
     }
     if (r->state == PB__INDEX_STATE__INDEX_FAILED) {
         return verb_fail(v, ERR_HERE(ERR_IO), NULL,
-                         "node %" PRIu64 ": the full-text index has failed (see index.failed in the node's log)",
+                         CODED("index.failed node",
+                               "node %" PRIu64 ": the full-text index has failed (see index.failed in the node's log)"),
                          node->id);
     }
     *out_building = r->building;

@@ -19,8 +19,10 @@ static enum err issuer_text_check(struct verb *v, const struct verb_param *p, co
     char option[64];
     *out_number = 0;
     if (text[0] == '\0' || strlen(text) > TEXT_BYTES_MAX || !verb_printable(text)) {
-        return verb_fail(v, ERR_INVAL, p->name, "%s must be 1 to 1,024 bytes long, without control characters",
-                         verb_option_name(p->name, option));
+        return verb_fail(
+            v, ERR_INVAL, p->name,
+            CODED("issuer.bad_text option", "%s must be 1 to 1,024 bytes long, without control characters"),
+            verb_option_name(p->name, option));
     }
     return OK;
 }
@@ -79,9 +81,9 @@ static enum err issuer_name_read(struct verb *v, char **out)
     TRY_ALLOC(name);
     if (strlen(name) > ISSUER_NAME_BYTES_MAX || name[0] == '-' || strchr(name, '.') != NULL ||
         !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
-        return verb_fail(
-            v, ERR_INVAL, "name",
-            "the issuer's name must consist of at most 63 letters, digits, '-' and '_', and must not begin with '-'");
+        return verb_fail(v, ERR_INVAL, "name",
+                         CODED("issuer.bad_name", "the issuer's name must consist of at most 63 letters, digits, '-' "
+                                                  "and '_', and must not begin with '-'"));
     }
     for (char *p = name; *p != '\0'; p++) {
         *p = (char)ascii_lower((uint8_t)*p);
@@ -101,7 +103,8 @@ static enum err issuer_domains_parse(struct verb *v, struct verb_set *out)
         TRY_ALLOC(domain);
         if (domain[0] == '\0') {
             return verb_fail(v, ERR_INVAL, "domains",
-                             "--domains must be a comma-separated list of domains, without empty entries");
+                             CODED("issuer.bad_domains",
+                                   "--domains must be a comma-separated list of domains, without empty entries"));
         }
         const char *typed = verb_safe(&v->arena, domain);
         TRY(verb_missing(v, verb_domain_find(v, domain, &domain), typed, VERB_NO_SUCH_DOMAIN));
@@ -133,7 +136,8 @@ static enum err new_issuer_read(struct verb *v, struct new_issuer *n)
 static enum err issuer_name_check(struct verb *v, const Pb__Setting *stored)
 {
     if (stored != NULL && stored->version != 0 && !verb_given(v, "replace")) {
-        return verb_fail(v, ERR_EXISTS, "name", "an issuer with this name already exists; use --replace to change it");
+        return verb_fail(v, ERR_EXISTS, "name",
+                         CODED("issuer.exists", "an issuer with this name already exists; use --replace to change it"));
     }
     return OK;
 }
@@ -148,7 +152,8 @@ static enum err domain_is_free_check(struct verb *v, const struct new_issuer *n,
     TRY(verb_setting_get(v, ISSUER, domain->domain_issuer->name, &other));
     if (other != NULL && strcmp(other->issuer->url, domain->domain_issuer->url) == 0) {
         return verb_fail(v, ERR_EXISTS, "domains",
-                         "the domain %s already has the issuer %s, and a domain can have only one OAuth issuer",
+                         CODED("issuer.domain_taken domain issuer",
+                               "the domain %s already has the issuer %s, and a domain can have only one OAuth issuer"),
                          domain->name, other->name);
     }
     return OK;
@@ -235,7 +240,8 @@ VERB(issuer_add) = {
     .usage = "NAME --issuer URL --audience TEXT --domains DOMAINS [--claim NAME] [--allow-unverified-email] "
              "[--jwks URL] [--introspect URL --client ID --password-file FILE] [--ca-file FILE] [--replace]",
     .missing = VERB_NO_SUCH_DOMAIN,
-    .errors = {{ERR_LIMIT, "a cluster can have at most 10,000 issuers of OAuth tokens; remove one first"}},
+    .errors = {{ERR_LIMIT,
+                PHRASE("issuer.limit", "a cluster can have at most 10,000 issuers of OAuth tokens; remove one first")}},
     .run = issuer_add_run,
     .route = "POST /v1/issuers",
 };

@@ -45,7 +45,7 @@ VERB(issuer_remove) = {
     .group = GROUP_USERS,
     .help = "remove an OAuth issuer; its tokens are no longer accepted for logins, but existing sessions continue",
     .params = issuer_remove_params,
-    .missing = "there is no such issuer (see `pillarbox ctl issuer list`)",
+    .missing = PHRASE("no_issuer", "there is no such issuer (see `pillarbox ctl issuer list`)"),
     .run = issuer_remove_run,
     .route = "DELETE /v1/issuers/{name}",
 };

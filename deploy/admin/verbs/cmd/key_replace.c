@@ -35,7 +35,7 @@ VERB(key_replace) = {
     .help = "replace the `srs` or `acme` key after a security breach; once the SRS key is replaced, bounces to earlier "
             "SRS addresses are refused",
     .params = key_replace_params,
-    .missing =
-        "no such key exists: the key must be srs or acme, and each of these keys is created only when it is first used",
+    .missing = PHRASE("no_key", "no such key exists: the key must be srs or acme, and each of these keys is created "
+                                "only when it is first used"),
     .run = key_replace_run,
 };

@@ -10,8 +10,10 @@ static enum err limit_check(struct verb *v, const struct verb_param *p, const ch
 {
     char option[64];
     if (strcmp(text, "none") != 0 && (slice_u64(slice_str(text), out) != OK || *out > p->max)) {
-        return verb_refuse(v, p->name, "%s must be a number up to %" PRIu64 ", or none for no limit",
-                           verb_option_name(p->name, option), p->max);
+        return verb_refuse(
+            v, p->name,
+            CODED("limit.bad_value option most", "%s must be a number up to %" PRIu64 ", or none for no limit"),
+            verb_option_name(p->name, option), p->max);
     }
     return OK;
 }
@@ -79,7 +81,8 @@ static enum err limit_set_run(struct verb *v)
         any = any || edit.named[kind];
     }
     if (!any) {
-        return verb_misuse(v, NULL, "at least one limit must be given, such as --messages-hour");
+        return verb_misuse(v, NULL,
+                           CODED("limit.nothing_given", "at least one limit must be given, such as --messages-hour"));
     }
     TRY(verb_limit_change(v, &edit, &now));
     verb_limit_cells_fill(&now, result + 1);

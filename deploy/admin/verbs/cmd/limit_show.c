@@ -30,7 +30,7 @@ static const struct verb_cell limit_show_fields[] = {
     {OWN_CELL("failed_percent",
               "Maximum percentage of the recipients of one day's outgoing mail for which delivery may fail.")},
     {OWN_CELL("spam_hour", "Number of spam messages within an hour at which the account is put on hold.")},
-    {"held", CELL_TEXT, "Reason why the user's outgoing mail is on hold. Empty if it is not on hold."},
+    {"held", CELL_TEXT, "Reason why the user's outgoing mail is on hold. Empty if it is not on hold.", .coded = true},
     {"tenant_held", CELL_TEXT, VERB_TENANT_HELD_HELP, .optional = true},
     {"limits", CELL_LIST,
      "Sending limits in effect, each with the amount used so far. Limits for a single user are listed first, followed "

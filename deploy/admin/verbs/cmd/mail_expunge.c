@@ -13,7 +13,10 @@ static enum err past_check(struct verb *v, const struct verb_param *p, const cha
 {
     TRY(verb_type_check(v, p, text, out_ms));
     if (text[strspn(text, "0 ")] == '\0' || *out_ms > clock_wall_ms(clock_system())) {
-        return verb_refuse(v, p->name, "'%s' is not a time in the past; use 0d to remove all mail up to now", text);
+        return verb_refuse(
+            v, p->name,
+            CODED("expunge.future_end value", "'%s' is not a time in the past; use 0d to remove all mail up to now"),
+            text);
     }
     return OK;
 }
@@ -23,7 +26,7 @@ static enum err since_check(struct verb *v, const struct verb_param *p, const ch
 {
     TRY(verb_type_check(v, p, text, out_ms));
     if (*out_ms > clock_wall_ms(clock_system())) {
-        return verb_refuse(v, p->name, "'%s' is not a time in the past", text);
+        return verb_refuse(v, p->name, CODED("expunge.future_time value", "'%s' is not a time in the past"), text);
     }
     return OK;
 }
@@ -33,7 +36,8 @@ static enum err expunge_id_check(struct verb *v, const struct verb_param *p, con
     (void)out;
     if (trace_id_bare(slice_str(text)).n == 0 || strlen(text) > EXPUNGE_VALUE_BYTES_MAX || !verb_printable(text)) {
         return verb_refuse(v, p->name,
-                           "--message-id must be the value of a Message-ID field, such as '<a1@example.org>'");
+                           CODED("expunge.bad_message_id",
+                                 "--message-id must be the value of a Message-ID field, such as '<a1@example.org>'"));
     }
     return OK;
 }
@@ -57,7 +61,8 @@ static enum err expunge_from_check(struct verb *v, const struct verb_param *p, c
     const struct mail_address a = mail_address_split_str(address);
     if (a.local.n == 0 || a.domain.n == 0 || strlen(address) > EXPUNGE_VALUE_BYTES_MAX ||
         strpbrk(address, "<>\" ") != NULL || !verb_printable(address)) {
-        return verb_refuse(v, p->name, "--from must be one address, such as billing@example.org");
+        return verb_refuse(v, p->name,
+                           CODED("expunge.bad_from", "--from must be one address, such as billing@example.org"));
     }
     return OK;
 }
@@ -141,10 +146,13 @@ static void expunge_totals_give(struct verb *v, const struct verb_expunge_filter
 static void expunge_loss_warn(struct verb *v, const struct verb_expunge_filter *f, bool permanent)
 {
     if (f->dry_run && verb_expunge_will_be_permanent(v)) {
-        verb_warn(v, "the messages would be deleted permanently, because storage.undelete_retention is 0");
+        verb_warn(v, CODED("expunge.would_be_permanent",
+                           "the messages would be deleted permanently, because storage.undelete_retention is 0"));
     } else if (permanent) {
-        verb_warn(v, "the messages were deleted permanently, because storage.undelete_retention is 0 or the disk is "
-                     "nearly full");
+        verb_warn(v,
+                  CODED("expunge.was_permanent",
+                        "the messages were deleted permanently, because storage.undelete_retention is 0 or the disk is "
+                        "nearly full"));
     }
 }
 
@@ -165,7 +173,8 @@ static enum err expunge_one_user(struct verb *v, const struct verb_expunge_filte
         .filter = filter, .user = user, .shard = {t->shard}, .account = {t->account}, .report = expunge_mailbox_give};
     verb_list(v, "mailboxes");
     TRY(verb_missing(v, verb_expunge_account(v, &x), address,
-                     "there is no such mailbox, or it has just been removed (see `pillarbox ctl user show`)"));
+                     PHRASE("expunge.no_mailbox",
+                            "there is no such mailbox, or it has just been removed (see `pillarbox ctl user show`)")));
     expunge_totals_give(v, filter, x.total);
     verb_end(v);
     expunge_loss_warn(v, filter, verb_expunge_was_permanent(v, &x));
@@ -184,7 +193,7 @@ static enum err expunge_selection(struct verb *v, const struct verb_expunge_filt
     if (!outcome.incomplete) {
         return OK;
     }
-    verb_warn(v, "matching messages may remain in the places that are listed as unreached");
+    verb_warn(v, CODED("expunge.unreached", "matching messages may remain in the places that are listed as unreached"));
     return verb_end_unhealthy(v, ERR_UNAVAILABLE);
 }
 
@@ -206,7 +215,8 @@ static enum err mail_expunge_run(struct verb *v)
                                                .from = from,
                                                .dry_run = verb_given(v, "dry_run")};
     if (!one_user && !filter.dry_run && !verb_given(v, "write")) {
-        return verb_refuse(v, "write", "for several accounts, --dry-run or --write must be given");
+        return verb_refuse(v, "write",
+                           CODED("expunge.needs_mode", "for several accounts, --dry-run or --write must be given"));
     }
     if (!verb_given(v, "before")) {
         TRY(verb_require(v, FEATURE_REMOVED_MAIL));

@@ -19,9 +19,11 @@ static enum err master_networks_check(struct verb *v, const struct verb_param *p
     SCOPED_BUF(why, WHY_BYTES_MAX);
     (void)out;
     if (networks_parse(text, &networks, &why) != OK || networks.n == 0) {
-        return verb_refuse(v, p->name,
-                           "--networks must be a comma-separated list of at most %d networks, such as 192.0.2.0/24",
-                           NETWORKS_MAX);
+        return verb_refuse(
+            v, p->name,
+            CODED("master.bad_networks most",
+                  "--networks must be a comma-separated list of at most %d networks, such as 192.0.2.0/24"),
+            NETWORKS_MAX);
     }
     return OK;
 }
@@ -61,7 +63,7 @@ static enum err master_domains_find(struct verb *v, const char *text, struct ver
             return ERR_NOMEM;
         }
         if (domain[0] == '\0') {
-            return verb_refuse(v, "domains", "--domains must not contain an empty entry");
+            return verb_refuse(v, "domains", CODED("master.empty_domain", "--domains must not contain an empty entry"));
         }
         TRY(verb_missing(v, verb_domain_find(v, domain, &domain), domain, VERB_NO_SUCH_DOMAIN));
         found.list[found.n] = (char *)(uintptr_t)domain;
@@ -95,8 +97,9 @@ static enum err master_password_ask(struct verb *v, struct new_master *m)
     }
     if (made.argon2id.len == 0) {
         return verb_fail(v, ERR_INVAL, "password",
-                         "a master user's password must be given in plain text, or as a hash in the scheme that "
-                         "Pillarbox itself uses; other hash schemes are not accepted");
+                         CODED("master.bad_password",
+                               "a master user's password must be given in plain text, or as a hash in the scheme that "
+                               "Pillarbox itself uses; other hash schemes are not accepted"));
     }
     m->master.argon2id = made.argon2id;
     return OK;
@@ -156,10 +159,12 @@ static enum err master_add_run(struct verb *v)
     for (size_t i = 0; i < m.domains.n; i++) {
         enum err e = verb_master_grant(v, m.master.id, m.domains.list[i]);
         if (e != OK) {
-            return verb_fail_on(v, e, NULL, name,
-                                "the master user was created, but could not be granted access to the domain %s: %s; "
-                                "remove the master user, and add it again",
-                                m.domains.list[i], err_text(e));
+            return verb_fail_on(
+                v, e, NULL, name,
+                CODED("master.not_granted domain error",
+                      "the master user was created, but could not be granted access to the domain %s: %p; "
+                      "remove the master user, and add it again"),
+                m.domains.list[i], NESTED_ERR(e));
         }
     }
     for (size_t i = 0; m.old != NULL && i < m.old_domains.n; i++) {
@@ -174,8 +179,10 @@ VERB(master_add) = {
     .help = "add a master user, who can log in as other users; the password is read from a prompt or from stdin",
     .summary = "add a master user, who can log in as other users",
     .params = master_add_params,
-    .errors = {{ERR_EXISTS, "a master user with this name already exists; use --replace to change it"},
-               {ERR_LIMIT, "there are 100 master users already, which is the limit; remove one first"}},
+    .errors = {{ERR_EXISTS,
+                PHRASE("master.exists", "a master user with this name already exists; use --replace to change it")},
+               {ERR_LIMIT,
+                PHRASE("master.limit", "there are 100 master users already, which is the limit; remove one first")}},
     .run = master_add_run,
     .route = "POST /v1/masters",
 };

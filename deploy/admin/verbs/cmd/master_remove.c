@@ -40,7 +40,7 @@ VERB(master_remove) = {
     .group = GROUP_USERS,
     .help = "remove a master user, and end its sessions",
     .params = master_remove_params,
-    .missing = "there is no such master user (see `pillarbox ctl master list`)",
+    .missing = PHRASE("no_master", "there is no such master user (see `pillarbox ctl master list`)"),
     .run = master_remove_run,
     .route = "DELETE /v1/masters/{name}",
 };

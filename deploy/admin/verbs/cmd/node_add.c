@@ -14,10 +14,12 @@ static enum err address_check(struct verb *v, const struct verb_param *p, const 
     if (tcp || strncmp(text, "ipc://", 6) == 0 || (is_option && text[0] == '\0')) {
         return OK;
     }
-    return verb_fail_on(v, ERR_INVAL, p->name, is_option ? arena_printf(&v->arena, "--%s", p->name) : NULL,
-                        "'%s': the address of a node must have the form tcp://HOST:PORT, as in that node's setting "
-                        "cluster.peer_address",
-                        verb_safe(&v->arena, text));
+    return verb_fail_on(
+        v, ERR_INVAL, p->name, is_option ? arena_printf(&v->arena, "--%s", p->name) : NULL,
+        CODED("node.bad_address value",
+              "'%s': the address of a node must have the form tcp://HOST:PORT, as in that node's setting "
+              "cluster.peer_address"),
+        verb_safe(&v->arena, text));
 }
 
 static const struct verb_param node_add_params[] = {
@@ -47,21 +49,26 @@ static enum err limit_fail(struct verb *v, const Pb__OpNodeSet *op)
 {
     if (size_max(size_max(strlen(op->peer), strlen(op->zone)), size_max(strlen(op->rpc), strlen(op->events))) >
         DIR_NODE_ADDRESS_BYTES_MAX) {
-        return verb_fail(v, ERR_LIMIT, NULL,
-                         "a node's address or zone must not be longer than %d bytes; check the peer address, --rpc, "
-                         "--events and --zone",
-                         DIR_NODE_ADDRESS_BYTES_MAX);
+        return verb_fail(
+            v, ERR_LIMIT, NULL,
+            CODED("node.long_address most",
+                  "a node's address or zone must not be longer than %d bytes; check the peer address, --rpc, "
+                  "--events and --zone"),
+            DIR_NODE_ADDRESS_BYTES_MAX);
     }
     if (verb_require(v, FEATURE_MANY_NODES) == ERR_UNSUPPORTED) {
         return verb_fail(v, ERR_LIMIT, NULL,
-                         "cannot add the node: the limit is %d nodes while some node runs an older version (see "
-                         "`pillarbox ctl cluster status`)",
+                         CODED("node.limit_until_upgrade most",
+                               "cannot add the node: the limit is %d nodes while some node runs an older version (see "
+                               "`pillarbox ctl cluster status`)"),
                          DIR_NODES_FEW_MAX);
     }
-    return verb_fail(v, ERR_LIMIT, NULL,
-                     "cannot add the node: a cluster has at most %d nodes, including nodes that were added but have "
-                     "not joined yet (see `pillarbox ctl node list`)",
-                     DIR_NODES_LIVE_MAX);
+    return verb_fail(
+        v, ERR_LIMIT, NULL,
+        CODED("node.limit most",
+              "cannot add the node: a cluster has at most %d nodes, including nodes that were added but have "
+              "not joined yet (see `pillarbox ctl node list`)"),
+        DIR_NODES_LIVE_MAX);
 }
 
 static enum err node_add_run(struct verb *v)
@@ -80,11 +87,13 @@ static enum err node_add_run(struct verb *v)
     if (e == ERR_EXISTS) {
         return verb_fail(
             v, e, "peer_address",
-            "a node with the address %s already exists; if that node has lost its data directory, use --replace",
+            CODED("node.exists address",
+                  "a node with the address %s already exists; if that node has lost its data directory, use --replace"),
             op.peer);
     }
     if (e == ERR_NOTFOUND && op.replace) {
-        return verb_fail_on(v, e, "peer_address", "--replace", "no node has the address %s", op.peer);
+        return verb_fail_on(v, e, "peer_address", "--replace",
+                            CODED("node.unknown_address address", "no node has the address %s"), op.peer);
     }
     if (e == ERR_LIMIT) {
         return limit_fail(v, &op);

@@ -24,7 +24,7 @@ static enum err drain_wait(struct verb *v, uint64_t node)
             return OK;
         }
         if (left != 0 && left != before) {
-            verb_say(v, "node %" PRIu64 " still has %u shards", node, left);
+            verb_say(v, CODED("node.not_drained node shards", "node %" PRIu64 " still has %u shards"), node, left);
             verb_flush(v);
         }
         before = left;

@@ -16,7 +16,9 @@ static enum err node_remove_run(struct verb *v)
     if (shards > 0) {
         return verb_fail(
             v, ERR_PERM, "node",
-            "node %s still has replicas of %u shards; run `node drain` first, or use --force if the node is lost",
+            CODED(
+                "node.has_replicas node shards",
+                "node %s still has replicas of %u shards; run `node drain` first, or use --force if the node is lost"),
             verb_text(v, "node"), shards);
     }
     op.remove = true;

@@ -52,7 +52,7 @@ static enum err profile_edit(struct verb *v, Pb__OpSettingSet *op, void *given)
         op->setting->public_profile = given;
     }
     profile_change(v, op->setting->public_profile);
-    TRY(verb_fail_why(v, zone_public_check_whole(op->setting->public_profile, &why), &why));
+    TRY(verb_fail_coded(v, zone_public_check_whole(op->setting->public_profile, &why), "public.invalid", &why));
     verb_audit(v, op->setting->name, before, verb_public_state(v, op->setting));
     return OK;
 }
@@ -62,12 +62,12 @@ static enum err public_set_run(struct verb *v)
     Pb__PublicProfile given = PB__PUBLIC_PROFILE__INIT;
     SCOPED_BUF(why, WHY_BYTES_MAX);
     if (v->n_args == 0) {
-        return verb_misuse(v, NULL, "at least one value must be given");
+        return verb_misuse(v, NULL, CODED("public.nothing_given", "at least one value must be given"));
     }
     profile_change(v, &given);
     enum err e = zone_public_check(&given, &why);
     if (e != OK) {
-        return verb_fail_as(v, VERB_REFUSED, verb_fail_why(v, e, &why));
+        return verb_fail_as(v, VERB_REFUSED, verb_fail_coded(v, e, "public.invalid", &why));
     }
     return verb_setting_change(v, PB__SETTING_KIND__SETTING_PUBLIC, PUBLIC_BY_OPERATOR, profile_edit, &given);
 }
@@ -79,7 +79,9 @@ VERB(public_set) = {
             "the public.* configuration keys; an empty string unsets a value",
     .params = public_set_params,
     .errors = {{ERR_LIMIT,
-                "the public settings (host name, ports and DNS values) must not be larger than 8 KiB in total"}},
+                PHRASE(
+                    "public.large",
+                    "the public settings (host name, ports and DNS values) must not be larger than 8 KiB in total")}},
     .run = public_set_run,
     .route = "PATCH /v1/public",
 };

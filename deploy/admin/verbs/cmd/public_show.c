@@ -28,7 +28,7 @@ static enum err public_show_run(struct verb *v)
     SCOPED(config_fini) struct config config = {0};
     SCOPED_BUF(why, WHY_BYTES_MAX);
     TRY(verb_config(v, &config));
-    TRY(verb_fail_why(v, verb_public_get(v, &config, &all, &why), &why));
+    TRY(verb_fail_coded(v, verb_public_get(v, &config, &all, &why), "public.unreadable", &why));
     TRY(verb_delimiters_stored(v, &delimiters));
     value_row(v, "public.hostname", all.hostname);
     value_row(v, "public.ports", all.ports);

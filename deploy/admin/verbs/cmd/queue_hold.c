@@ -25,7 +25,7 @@ static enum err queue_hold_run(struct verb *v)
         return verb_queue_change(v, PB__OP_QUEUE_CHANGE__HOW__HOLD);
     }
     if (verb_form(v) == FORM_JSON) {
-        return verb_misuse(v, "account", "JSON output is not available with --account");
+        return verb_misuse(v, "account", CODED("queue.account_no_json", "JSON output is not available with --account"));
     }
     if (reason == NULL) {
         reason = "held by the operator";

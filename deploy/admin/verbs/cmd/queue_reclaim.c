@@ -45,9 +45,13 @@ static enum err node_report(struct verb *v, uint64_t node, enum err e)
     if (e == OK) {
         return OK;
     }
-    return verb_fail(v, e, NULL, "the request to reassign the relay's mail failed on node %" PRIu64 ": %s", node,
-                     e == ERR_UNSUPPORTED ? "this node, or the node that ctl is connected to, runs an older version"
-                                          : err_text(e));
+    return verb_fail(
+        v, e, NULL,
+        CODED("reclaim.failed node reason", "the request to reassign the relay's mail failed on node %" PRIu64 ": %p"),
+        node,
+        NESTED(e == ERR_UNSUPPORTED ? PHRASE("reclaim.older_node",
+                                             "this node, or the node that ctl is connected to, runs an older version")
+                                    : phrase_of_error(e)));
 }
 
 static enum err relays_add(struct verb *v, uint64_t node, Pb__ReadQueueRelays req, struct host_relays *all)
@@ -94,7 +98,8 @@ static enum err host_unknown(struct verb *v)
         }
         TRY_ALLOC(names);
     }
-    return verb_fail(v, ERR_NOTFOUND, "host", "no relay has connected from the host '%s'%s",
+    return verb_fail(v, ERR_NOTFOUND, "host",
+                     CODED("reclaim.unknown_host host _", "no relay has connected from the host '%s'%s"),
                      verb_safe(&v->arena, verb_text(v, "host")), names);
 }
 
@@ -147,16 +152,20 @@ static enum err queue_reclaim_run(struct verb *v)
     if (req.n_dead == 0) {
         return verb_fail(
             v, ERR_LOCKED, "host",
-            "the host's relays are still in contact with the cluster, so the mail that they are sending was not "
-            "reassigned to other relays; if they have only just failed, repeat this command in 30 seconds");
+            CODED("reclaim.all_connected",
+                  "the host's relays are still in contact with the cluster, so the mail that they are sending was not "
+                  "reassigned to other relays; if they have only just failed, repeat this command in 30 seconds"));
     }
     TRY(nodes_tell(v, &nodes, req));
     VERB_FIELDS(v, {"dead", .number = req.n_dead}, {"heard", .number = all.n - req.n_dead});
     verb_say(v, "the mail of the host's silent relays goes to other relays in two seconds");
     if (all.n > req.n_dead) {
         verb_warn(
-            v, "some of the host's relays are still in contact with the cluster, so the mail that they are sending was "
-               "not reassigned to other relays; if they have only just failed, repeat this command in 30 seconds");
+            v,
+            CODED("reclaim.some_connected",
+                  "some of the host's relays are still in contact with the cluster, so the mail that they are sending "
+                  "was "
+                  "not reassigned to other relays; if they have only just failed, repeat this command in 30 seconds"));
     }
     return OK;
 }

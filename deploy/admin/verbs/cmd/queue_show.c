@@ -89,7 +89,7 @@ static enum err queue_show_run(struct verb *v)
     }
     TRY(verb_queue_items(v, (verb_form(v) & FORMS_TEXT) != 0 ? queue_show_parcel_say : NULL, &n));
     if (n == 0) {
-        return verb_fail(v, ERR_NOTFOUND, NULL, VERB_QUEUE_NO_MESSAGE);
+        return verb_fail(v, ERR_NOTFOUND, NULL, "%p", NESTED(VERB_QUEUE_NO_MESSAGE));
     }
     return OK;
 }

@@ -13,9 +13,11 @@ static enum err queue_start_run(struct verb *v)
     const Pb__ReadMapResult *map;
     TRY(verb_map(v, &map));
     if (verb_failover(map) == PB__FAILOVER_STATE__FAILOVER_DRILL) {
-        return verb_fail(v, ERR_PERM, NULL,
-                         "cannot start the queue while this cluster is a standby site in a drill (a failover test), "
-                         "because a drill must not send mail");
+        return verb_fail(
+            v, ERR_PERM, NULL,
+            CODED("queue.drill",
+                  "cannot start the queue while this cluster is a standby site in a drill (a failover test), "
+                  "because a drill must not send mail"));
     }
     return verb_queue_shards(v, start_shard, NULL);
 }

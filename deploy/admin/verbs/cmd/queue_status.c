@@ -293,8 +293,10 @@ static enum err queue_status_run(struct verb *v)
     enum err e = verb_queue_shards(v, verb_queue_read_shard, &s.read);
     verb_list(v, "held_tenants");
     if (e == OK && (s.read.missing[0] || verb_queue_held_tenants_emit(v) != OK)) {
-        verb_warn(v, "the directory does not answer (shard 0, which stores the tenants), so tenants whose mail is on "
-                     "hold are not listed");
+        verb_warn(
+            v, CODED("queue.no_directory",
+                     "the directory does not answer (shard 0, which stores the tenants), so tenants whose mail is on "
+                     "hold are not listed"));
     }
     summary_give(v, &s);
     if (verb_form(v) == FORM_LINES) {

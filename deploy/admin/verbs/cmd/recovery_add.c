@@ -25,8 +25,10 @@ static enum err recovery_add_run(struct verb *v)
     TRY(verb_link_give(v, &u, &link));
     verb_link_loopback_warn(v);
     if (!verb_recovery_may_mail(&u)) {
-        verb_warn(v, "this user is an administrator without a second factor, so no password reset link will be mailed "
-                     "to the recovery address until the user has set up a second factor");
+        verb_warn(
+            v, CODED("link_needs_factor",
+                     "this user is an administrator without a second factor, so no password reset link will be mailed "
+                     "to the recovery address until the user has set up a second factor"));
     }
     return OK;
 }

@@ -22,7 +22,8 @@ static enum err recovery_remove_run(struct verb *v)
     }
     TRY(verb_missing(
         v, verb_recovery_remove(v, &u), u.user.name,
-        "the user has no recovery address, and no invitation or other unused link that can set the password"));
+        PHRASE("link_nothing_open",
+               "the user has no recovery address, and no invitation or other unused link that can set the password")));
     if (u.has.confirmed != NULL) {
         verb_recovery_mail_notice(v, &u, "removed", u.has.confirmed->address);
     }

@@ -36,8 +36,9 @@ static enum err author_make(struct verb *v, struct config config, struct report_
     if (config.reports_sender[0] == '\0') {
         config.reports_sender = NO_SENDER;
     }
-    return verb_fail_why(
-        v, report_author_make(config.reports_sender, config.reports_organization, &v->arena, out, &why), &why);
+    return verb_fail_coded(v,
+                           report_author_make(config.reports_sender, config.reports_organization, &v->arena, out, &why),
+                           "report.unprintable", &why);
 }
 
 static enum err report_print_run(struct verb *v)
@@ -66,6 +67,6 @@ VERB(report_print) = {
     .group = GROUP_RECEIVING,
     .help = "print a DMARC or TLS report that has not been sent yet, as XML or JSON",
     .params = report_print_params,
-    .missing = "no such report is waiting to be sent; reports are not kept after they are sent",
+    .missing = PHRASE("no_report", "no such report is waiting to be sent; reports are not kept after they are sent"),
     .run = report_print_run,
 };

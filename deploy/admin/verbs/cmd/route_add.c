@@ -18,7 +18,8 @@ static enum err route_add_limit_check(struct verb *v, const struct verb_param *p
 {
     char option[64];
     if (slice_u64(slice_str(text), out) != OK || *out < p->min || *out > p->max) {
-        return verb_fail(v, ERR_INVAL, p->name, "%s must be a number from 1 to %" PRIu64,
+        return verb_fail(v, ERR_INVAL, p->name,
+                         CODED("route.bad_number option most", "%s must be a number from 1 to %" PRIu64),
                          verb_option_name(p->name, option), p->max);
     }
     return OK;
@@ -125,8 +126,9 @@ static enum err item_read(struct verb *v, const struct list_param *p, struct sli
     SCOPED_BUF(text, 512);
     enum err e = p->item(item, &v->arena, &text);
     if (e != OK) {
-        return verb_fail(v, e, p->name, "each entry of --%s must be %s, not '%.*s'", p->name, p->takes, (int)item.n,
-                         (const char *)item.p);
+        return verb_fail(v, e, p->name,
+                         CODED("route.bad_entry option expected value", "each entry of --%s must be %s, not '%.*s'"),
+                         p->name, p->takes, (int)item.n, (const char *)item.p);
     }
     char *copy = arena_slice_str(&v->arena, buf_slice(&text));
     TRY_ALLOC(copy);
@@ -187,11 +189,13 @@ static enum err smarthosts_read(struct verb *v, Pb__Route *r)
                                               verb_text(v, "password_file"), password_read,       v};
     if (!verb_given(v, "smarthost") &&
         (verb_given(v, "tls") || verb_given(v, "user") || verb_given(v, "password_file"))) {
-        return verb_fail(v, ERR_INVAL, "smarthost",
-                         "--tls, --user and --password-file need --smarthost, because they apply only to connections "
-                         "to a smarthost");
+        return verb_fail(
+            v, ERR_INVAL, "smarthost",
+            CODED("route.needs_smarthost",
+                  "--tls, --user and --password-file need --smarthost, because they apply only to connections "
+                  "to a smarthost"));
     }
-    return verb_fail_why(v, smarthosts_parse(&options, &v->arena, r, &why), &why);
+    return verb_fail_coded(v, smarthosts_parse(&options, &v->arena, r, &why), "route.bad_smarthost", &why);
 }
 
 static enum err route_read(struct verb *v, Pb__Route *r)
@@ -199,8 +203,10 @@ static enum err route_read(struct verb *v, Pb__Route *r)
     for (const struct verb_arg *arg = v->args; arg < v->args + v->n_args; arg++) {
         /* A script's empty --to must not make a route for all mail. */
         if (arg->text != NULL && (arg->text[0] == '\0' || !verb_printable(arg->text))) {
-            return verb_fail(v, ERR_INVAL, arg->name,
-                             "the value of `%s` must not be empty or contain control characters", arg->name);
+            return verb_fail(
+                v, ERR_INVAL, arg->name,
+                CODED("route.bad_text option", "the value of `%s` must not be empty or contain control characters"),
+                arg->name);
         }
     }
     r->direct = verb_given(v, "direct");
@@ -217,36 +223,42 @@ static enum err route_read(struct verb *v, Pb__Route *r)
 /* --- the route --- */
 
 /* NULL: there is none. */
-static const char *route_problem(const char *name, const Pb__Route *r)
+static const struct phrase *route_problem(const char *name, const Pb__Route *r)
 {
     bool limits = route_decides(r, ROUTE_TOPIC_SITE_LIMITS) || route_decides(r, ROUTE_TOPIC_DOMAIN_LIMITS);
     if (strlen(name) > ROUTE_ADD_NAME_BYTES_MAX || strchr(name, '.') != NULL ||
         !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
-        return "the route's name must consist of at most 63 letters, digits, '-' and '_'";
+        return PHRASE("route.bad_name", "the route's name must consist of at most 63 letters, digits, '-' and '_'");
     }
     if (r->helo[0] != '\0' && !domain_name_valid(slice_str(r->helo), DOMAIN_DNS)) {
-        return "--helo must be a host name";
+        return PHRASE("route.bad_helo", "--helo must be a host name");
     }
     enum route_dkim dkim;
     if (route_decides(r, ROUTE_TOPIC_DKIM) && route_dkim_parse(r->dkim, &dkim) != OK) {
-        return "--dkim must be `both`, `rsa` or `none`";
+        return PHRASE("route.bad_dkim", "--dkim must be `both`, `rsa` or `none`");
     }
     if (r->direct && r->n_smarthosts > 0) {
-        return "--direct and --smarthost cannot be used together";
+        return PHRASE("route.direct_and_smarthost", "--direct and --smarthost cannot be used together");
     }
     if (limits && r->n_from > 0 && r->n_sources == 0) {
-        return "a route with --from can set connection or rate limits only if it has its own --source or --smarthost, "
-               "because all senders otherwise share the limits of a destination; to limit one sender, see `pillarbox "
-               "ctl limit`";
+        return PHRASE(
+            "route.sender_limits",
+            "a route with --from can set connection or rate limits only if it has its own --source or --smarthost, "
+            "because all senders otherwise share the limits of a destination; to limit one sender, see `pillarbox "
+            "ctl limit`");
     }
     if (limits && r->kinds != 0 && r->n_sources == 0) {
-        return "a route with --kind can set connection or rate limits only if it has its own --source or --smarthost, "
-               "because all kinds of mail otherwise share the limits of a destination";
+        return PHRASE(
+            "route.kind_limits",
+            "a route with --kind can set connection or rate limits only if it has its own --source or --smarthost, "
+            "because all kinds of mail otherwise share the limits of a destination");
     }
     if (!limits && !route_decides(r, ROUTE_TOPIC_TRANSPORT) && !route_decides(r, ROUTE_TOPIC_SOURCE) &&
         !route_decides(r, ROUTE_TOPIC_DKIM)) {
-        return "the route must have at least one of --smarthost, --direct, --source, --helo, --dkim, --connections and "
-               "--messages-minute";
+        return PHRASE(
+            "route.no_effect",
+            "the route must have at least one of --smarthost, --direct, --source, --helo, --dkim, --connections and "
+            "--messages-minute");
     }
     return NULL;
 }
@@ -254,7 +266,8 @@ static const char *route_problem(const char *name, const Pb__Route *r)
 static enum err route_put(struct verb *v, Pb__OpSettingSet *op, void *route)
 {
     if (op->setting->version != 0 && !verb_given(v, "replace")) {
-        return verb_fail(v, ERR_EXISTS, "name", "a route with this name already exists; use --replace to change it");
+        return verb_fail(v, ERR_EXISTS, "name",
+                         CODED("route.exists", "a route with this name already exists; use --replace to change it"));
     }
     verb_audit(v, op->setting->name, verb_route_options(v, op->setting->route), verb_route_options(v, route));
     op->setting->route = route;
@@ -267,11 +280,11 @@ static enum err route_add_run(struct verb *v)
     const char *name = verb_text(v, "name");
     TRY(route_read(v, &route));
     if (name[0] == '-') {
-        return verb_misuse(v, "name", "the route's name must not begin with a dash");
+        return verb_misuse(v, "name", CODED("route.name_dash", "the route's name must not begin with a dash"));
     }
-    const char *problem = route_problem(name, &route);
+    const struct phrase *problem = route_problem(name, &route);
     if (problem != NULL) {
-        return verb_fail(v, ERR_INVAL, NULL, "%s", problem);
+        return verb_fail(v, ERR_INVAL, NULL, "%p", NESTED(problem));
     }
     if (route.kinds != 0 || route.n_source_helos > 0) {
         TRY(verb_require(v, FEATURE_OUTGOING_SPAM));
@@ -283,7 +296,8 @@ static enum err route_add_run(struct verb *v)
     }
     enum err e = verb_setting_change(v, PB__SETTING_KIND__SETTING_ROUTE, name, route_put, &route);
     if (e == ERR_LIMIT) {
-        return verb_fail(v, e, NULL, "a cluster can have at most 1,000 routes, each of at most 64 KiB");
+        return verb_fail(v, e, NULL,
+                         CODED("route.limit", "a cluster can have at most 1,000 routes, each of at most 64 KiB"));
     }
     return e;
 }

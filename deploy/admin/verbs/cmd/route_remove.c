@@ -26,7 +26,7 @@ VERB(route_remove) = {
     .group = GROUP_SENDING,
     .help = "remove a route; queued mail uses the remaining routes from its next delivery attempt",
     .params = route_remove_params,
-    .missing = "there is no such route (see `pillarbox ctl route list`)",
+    .missing = PHRASE("no_route", "there is no such route (see `pillarbox ctl route list`)"),
     .run = route_remove_run,
     .route = "DELETE /v1/routes/{name}",
 };

@@ -21,10 +21,12 @@ static enum err rule_activate_edit(struct verb_sieve *s, struct verb_rules *io)
     }
     if (other != NULL && strcmp(other, verb_text_or(v, "instead_of", "")) != 0) {
         verb_code(v, "script_active");
-        return verb_fail(v, ERR_NONEMPTY, "instead_of",
-                         "cannot activate the user's rules, because the Sieve script \"%s\" is active; to deactivate "
-                         "that script and activate the rules, pass the script's name with --instead-of",
-                         verb_safe(&v->arena, other));
+        return verb_fail(
+            v, ERR_NONEMPTY, "instead_of",
+            CODED("rule_other_script name",
+                  "cannot activate the user's rules, because the Sieve script \"%s\" is active; to deactivate "
+                  "that script and activate the rules, pass the script's name with --instead-of"),
+            verb_safe(&v->arena, other));
     }
     s->before = other != NULL ? arena_printf(&v->arena, "active=%s", other) : "";
     s->after = arena_printf(&v->arena, "active=%s", io->own->name);
@@ -45,7 +47,7 @@ VERB(rule_activate) = {
             "deactivate it",
     .params = rule_activate_params,
     .fields = verb_rules_fields,
-    .missing = "the user has no rules (see `pillarbox ctl rule set`)",
+    .missing = PHRASE("no_rules", "the user has no rules (see `pillarbox ctl rule set`)"),
     .run = rule_activate_run,
     .route = "POST /v1/users/{address}/activate-rules",
     .role = ROLE_USER,

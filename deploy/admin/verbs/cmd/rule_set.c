@@ -71,9 +71,9 @@ static enum err parts_take(struct verb *v, struct rule *io)
         }
     }
     io->parts[RULE_NAME] = verb_text_or(v, "rename", io->parts[RULE_NAME]);
-    const char *problem = rule_problem(io, &part);
+    const struct phrase *problem = rule_problem(io, &part);
     if (problem != NULL) {
-        return verb_fail(v, ERR_INVAL, rule_part_names[part], "%s", problem);
+        return verb_fail(v, ERR_INVAL, rule_part_names[part], "%p", NESTED(problem));
     }
     return OK;
 }
@@ -85,11 +85,14 @@ static enum err forward_check(struct verb_sieve *s, const char *target)
     SCOPED(config_fini) struct config config = {0};
     TRY(verb_config(v, &config));
     if (config.sieve_redirects_max == 0) {
-        return verb_fail(v, ERR_PERM, "forward", "this server does not allow rules to forward mail");
+        return verb_fail(v, ERR_PERM, "forward",
+                         CODED("rule_no_forward", "this server does not allow rules to forward mail"));
     }
     if (verb_name_same(v, target, s->owner)) {
-        return verb_fail(v, ERR_INVAL, "forward", "%s is the user's own address, so a rule cannot forward mail to it",
-                         s->owner);
+        return verb_fail(
+            v, ERR_INVAL, "forward",
+            CODED("rule_own_address address", "%s is the user's own address, so a rule cannot forward mail to it"),
+            s->owner);
     }
     return verb_forward_domain_check(v, "forward", target);
 }
@@ -105,7 +108,8 @@ static enum err folder_create(struct verb_sieve *s, const char *name)
     TRY(verb_config(v, &config));
     if (name_split(slice_str(name), &path) != OK || dot_level_is_in(name) ||
         share_name_split(config.imap_shared_prefix, name, &share)) {
-        return verb_fail(v, ERR_INVAL, "folder", "'%s' cannot be the name of a user's own folder", name);
+        return verb_fail(v, ERR_INVAL, "folder",
+                         CODED("rule_bad_folder folder", "'%s' cannot be the name of a user's own folder"), name);
     }
     TRY(verb_mailbox_ensure(v, &s->account, name));
     op.account = s->account.id.v;
@@ -122,7 +126,8 @@ static enum err folder_require(struct verb_sieve *s, const char *name)
         return OK;
     }
     if (!verb_given(s->verb, "create")) {
-        return verb_fail(s->verb, ERR_INVAL, "folder", "the user has no folder '%s'", name);
+        return verb_fail(s->verb, ERR_INVAL, "folder", CODED("rule_no_folder folder", "the user has no folder '%s'"),
+                         name);
     }
     return folder_create(s, name);
 }
@@ -145,7 +150,7 @@ static size_t rule_move(struct rules *rules, size_t from, size_t to)
 static enum err rule_append(struct verb *v, struct verb_rules *io)
 {
     if (io->rules.n == RULES_MAX) {
-        return verb_fail(v, ERR_LIMIT, NULL, "a user can have at most %d rules", RULES_MAX);
+        return verb_fail(v, ERR_LIMIT, NULL, CODED("rules_limit most", "a user can have at most %d rules"), RULES_MAX);
     }
     io->activate = io->rules.n == 0 && io->active == NULL;
     io->rules.list[io->rules.n++] = (struct rule){.parts[RULE_ENABLED] = RULE_YES};
@@ -161,7 +166,7 @@ static enum err rule_set_edit(struct verb_sieve *s, struct verb_rules *io)
     const size_t same_name = rules_find(rules, verb_text_or(v, "rename", ""));
     TRY(verb_precondition(v, at < rules->n, verb_rules_version(io)));
     if (same_name < rules->n && same_name != at) {
-        return verb_fail(v, ERR_EXISTS, "rename", "another rule has this name");
+        return verb_fail(v, ERR_EXISTS, "rename", CODED("rule_name_taken", "another rule has this name"));
     }
     s->before = at < rules->n ? verb_rule_words(v, rules, at) : "";
     if (at == rules->n) {

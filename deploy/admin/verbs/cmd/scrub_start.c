@@ -50,8 +50,9 @@ static enum err pass_await(struct verb *v, uint64_t node, uint64_t started_ms, b
     }
     if (r->last == NULL || r->last->started_ms < started_ms) {
         return verb_fail(v, ERR_STALE, NULL,
-                         "node %" PRIu64
-                         ": its scrub pass was stopped before it finished, so some of its data was not verified",
+                         CODED("scrub.stopped node",
+                               "node %" PRIu64
+                               ": its scrub pass was stopped before it finished, so some of its data was not verified"),
                          node);
     }
     *io_found = *io_found || r->last->found > 0;
@@ -124,7 +125,8 @@ static void archive_scrub_begin(struct verb *v)
     }
     const enum err e = packs_check_begin(v);
     if (e != OK) {
-        verb_warn(v, "cannot start the full check of the archived attachments: %s", err_text(e));
+        verb_warn(v, CODED("scrub.archive_failed error", "cannot start the full check of the archived attachments: %p"),
+                  NESTED_ERR(e));
         return;
     }
     verb_advise(v, "The nodes also download and check the archive's packs. `pillarbox ctl health` shows what they "

@@ -28,7 +28,7 @@ static enum err sender_list_take(struct verb *v, const char *param, struct impor
     for (size_t i = 0; i < set->n_messages; i++) {
         const struct import_message *m = import_message_at(set, i);
         if (m->bad) {
-            return verb_fail(v, ERR_INVAL, param, "%s", verb_safe(&v->arena, m->text));
+            return verb_fail(v, ERR_INVAL, param, "%p", NESTED(verb_safe_phrase(&v->arena, m->phrase)));
         }
     }
     *out = verb_set_of(list.items, list.n);
@@ -57,9 +57,10 @@ static enum err sender_set_run(struct verb *v)
     TRY(sender_list_take(v, "allowed", &set, &lists.allowed));
     for (size_t i = 0; i < lists.allowed.n; i++) {
         if (verb_set_has(&lists.blocked, lists.allowed.list[i])) {
-            return verb_fail(v, ERR_INVAL, "allowed",
-                             "%s is on both lists, but a sender cannot be both blocked and allowed",
-                             lists.allowed.list[i]);
+            return verb_fail(
+                v, ERR_INVAL, "allowed",
+                CODED("senders.both address", "%s is on both lists, but a sender cannot be both blocked and allowed"),
+                lists.allowed.list[i]);
         }
     }
     TRY(verb_account_find(v, verb_text(v, "address"), &account));

@@ -7,7 +7,8 @@
 static enum err service_name_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     if (service_find(text) == SERVICES) {
-        return verb_fail(v, ERR_INVAL, p->name, "'%s' is not a service (see `pillarbox ctl service list`)",
+        return verb_fail(v, ERR_INVAL, p->name,
+                         CODED("no_service value", "'%s' is not a service (see `pillarbox ctl service list`)"),
                          verb_safe(&v->arena, text));
     }
     *out = service_find(text);

@@ -46,7 +46,9 @@ static enum err shard_add_run(struct verb *v)
     TRY(verb_shards_add(v, op, &before, &total));
     TRY(queue_stop_follows(v, before, total));
     if (op.total != 0 && op.total < before) {
-        return verb_fail(v, ERR_INVAL, "total", "the cluster has %u shards, and the number of shards cannot be reduced",
+        return verb_fail(v, ERR_INVAL, "total",
+                         CODED("shard.cannot_reduce shards",
+                               "the cluster has %u shards, and the number of shards cannot be reduced"),
                          before);
     }
     VERB_FIELDS(v, {"shards", .number = total}, {"added", .number = total - before});

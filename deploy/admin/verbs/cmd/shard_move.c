@@ -46,10 +46,12 @@ static enum err group_pin(struct verb *v, const Pb__ReadShardResult *s, uint64_t
     return verb_shard_set(v, &op);
 }
 
-static enum err node_fail(struct verb *v, const char *param, const char *why, uint32_t shard)
+static enum err node_fail(struct verb *v, const char *param, const struct phrase *why, uint32_t shard)
 {
-    return verb_fail(v, ERR_INVAL, param, "node %s %s of shard %u (see `pillarbox ctl shard status`)",
-                     verb_text(v, param), why, shard);
+    return verb_fail(
+        v, ERR_INVAL, param,
+        CODED("shard.wrong_node node reason shard", "node %s %p of shard %u (see `pillarbox ctl shard status`)"),
+        verb_text(v, param), NESTED(why), shard);
 }
 
 static enum err shard_move_run(struct verb *v)
@@ -60,10 +62,10 @@ static enum err shard_move_run(struct verb *v)
     const Pb__ReadShardResult *s = NULL;
     TRY(verb_report(v, odd_group_read(v, shard, &s), verb_text(v, "shard")));
     if (!verb_shard_has_voter(s, from)) {
-        return node_fail(v, "from_node", "is not a voter", shard);
+        return node_fail(v, "from_node", PHRASE("shard.is_no_voter", "is not a voter"), shard);
     }
     if (verb_shard_has_voter(s, to)) {
-        return node_fail(v, "to_node", "is already a voter", shard);
+        return node_fail(v, "to_node", PHRASE("shard.is_voter", "is already a voter"), shard);
     }
     TRY(group_pin(v, s, from, to));
     if (verb_given(v, "no_wait")) {

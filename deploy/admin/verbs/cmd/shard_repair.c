@@ -21,7 +21,9 @@ static enum err source_check(struct verb *v, const struct verb_node_list *nodes,
         }
     }
     if (e == ERR_NOTFOUND || e == ERR_STALE) {
-        return verb_fail(v, e, "from", "node %" PRIu64 " has no working replica of shard %u", req->from, req->shard);
+        return verb_fail(v, e, "from",
+                         CODED("repair.no_replica node shard", "node %" PRIu64 " has no working replica of shard %u"),
+                         req->from, req->shard);
     }
     return verb_scrub_report(v, req->from, e);
 }
@@ -34,15 +36,19 @@ static enum err replica_replace(struct verb *v, const struct verb_node *node, co
     }
     if (node->down) {
         verb_warn(v,
-                  "node %" PRIu64 " is down, so it cannot be repaired now; if the node has a replica of the shard, "
-                  "that replica will be compared with the other replicas when the node is back",
+                  CODED("repair.node_down node",
+                        "node %" PRIu64
+                        " is down, so it cannot be repaired now; if the node has a replica of the shard, "
+                        "that replica will be compared with the other replicas when the node is back"),
                   node->id);
         return ERR_NOTFOUND;
     }
     const char *what = arena_printf(&v->arena, "shard=%u rebuilt_from=%" PRIu64, req->shard, req->from);
     TRY(verb_scrub_order(v, node->id, req, what, NULL));
-    verb_say(v, "shard %u: the replica of node %" PRIu64 " is copied anew from node %" PRIu64, req->shard, node->id,
-             req->from);
+    verb_say(v,
+             CODED("repair.copying shard node from",
+                   "shard %u: the replica of node %" PRIu64 " is copied anew from node %" PRIu64),
+             req->shard, node->id, req->from);
     return OK;
 }
 
@@ -67,7 +73,8 @@ static enum err shard_repair_run(struct verb *v)
     }
     if (others == 0) {
         return verb_fail(v, ERR_NOTFOUND, "shard",
-                         "no other node that is up has a replica of shard %u, so there is nothing to repair",
+                         CODED("repair.nothing shard",
+                               "no other node that is up has a replica of shard %u, so there is nothing to repair"),
                          req.shard);
     }
     return failed;

@@ -19,8 +19,10 @@ static enum err size_check(struct verb *v, const struct verb_param *p, const cha
 {
     TRY(verb_type_check(v, p, text, out_bytes));
     if (*out_bytes < SIZE_BYTES_MIN) {
-        return verb_fail(v, ERR_INVAL, p->name,
-                         "--size must be at least 64 KiB; to turn automatic splitting of shards off, use --stop");
+        return verb_fail(
+            v, ERR_INVAL, p->name,
+            CODED("split.small_size",
+                  "--size must be at least 64 KiB; to turn automatic splitting of shards off, use --stop"));
     }
     return OK;
 }
@@ -180,12 +182,14 @@ static enum err half_find(struct verb *v, struct shard_id shard, struct dir_spli
     req.parts = &half;
     TRY(verb_shard_size(v, shard, &req, &size));
     if (size->n_lasts != 1 || size->lasts[0] == 0) {
-        return verb_fail_on(v, ERR_NOTFOUND, "shard", verb_text(v, "shard"),
-                            size->accounts < 2
-                                ? "the shard cannot be split, because it has fewer than two accounts"
-                                : "the shard cannot be split, because none of its accounts can be moved: the largest "
-                                  "account always stays in the shard, and attempts to move the other accounts have "
-                                  "failed too often (see `pillarbox ctl account move`)");
+        return verb_fail_on(
+            v, ERR_NOTFOUND, "shard", verb_text(v, "shard"),
+            size->accounts < 2
+                ? CODED("split.few_accounts", "the shard cannot be split, because it has fewer than two accounts")
+                : CODED("split.immovable",
+                        "the shard cannot be split, because none of its accounts can be moved: the largest "
+                        "account always stays in the shard, and attempts to move the other accounts have "
+                        "failed too often (see `pillarbox ctl account move`)"));
     }
     *out = (struct dir_split){.from = shard, .first = 1, .last = size->lasts[0], .stays = size->largest};
     return OK;
@@ -213,7 +217,7 @@ static enum err shard_split_run(struct verb *v)
 {
     struct verb_shard_growth g;
     if (verb_form(v) == FORM_JSON && !verb_given(v, "status")) {
-        return verb_misuse(v, "status", "JSON output is available only with --status");
+        return verb_misuse(v, "status", CODED("move.no_json", "JSON output is available only with --status"));
     }
     TRY(verb_growth_read(v, &g));
     if (verb_given(v, "status")) {

@@ -24,8 +24,10 @@ static enum err shard_transfer_run(struct verb *v)
     op.leader = verb_number(v, "node");
     TRY(verb_shard(v, op.shard, &s));
     if (!verb_shard_has_voter(s, op.leader)) {
-        return verb_fail(v, ERR_INVAL, "node", "node %s is not a voter of shard %u (see `pillarbox ctl shard status`)",
-                         verb_text(v, "node"), op.shard);
+        return verb_fail(
+            v, ERR_INVAL, "node",
+            CODED("shard.no_voter node shard", "node %s is not a voter of shard %u (see `pillarbox ctl shard status`)"),
+            verb_text(v, "node"), op.shard);
     }
     TRY(verb_shard_set(v, &op));
     if (verb_given(v, "no_wait")) {

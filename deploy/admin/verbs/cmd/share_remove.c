@@ -24,7 +24,7 @@ static enum err share_remove_run(struct verb *v)
     TRY(verb_share_grantee(v, "grantee", owner.name, verb_text(v, "grantee"), &change.identifier));
     if (verb_given(v, "dry_run")) {
         TRY(verb_share_check(v, &owner, &change));
-        verb_say(v, "nothing was changed");
+        verb_say(v, CODED("nothing_changed", "nothing was changed"));
     } else {
         TRY(verb_share_set(v, &owner, &change));
     }

@@ -22,7 +22,8 @@ static enum err sieve_activate_run(struct verb *v)
     if (s.global) {
         return verb_sieve_fail(
             &s, ERR_INVAL,
-            "global scripts cannot be activated; the scripts named `before` and `after` run automatically");
+            PHRASE("sieve.global_activate",
+                   "global scripts cannot be activated; the scripts named `before` and `after` run automatically"));
     }
     TRY(verb_sieve_choose(&s, verb_text(v, "name"), &all, &name));
     return verb_sieve_report(&s, name, verb_scripts_activate(&s, &all, name, !verb_given(v, "no_wait")));

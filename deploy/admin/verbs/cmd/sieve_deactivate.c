@@ -13,9 +13,9 @@ static enum err sieve_deactivate_run(struct verb *v)
     SCOPED(verb_sieve_close) struct verb_sieve s = {.backend = NULL};
     TRY(verb_sieve_open(v, verb_text(v, "owner"), &s));
     if (s.global) {
-        return verb_sieve_fail(
-            &s, ERR_INVAL,
-            "a global script cannot be deactivated; it runs until it is deleted (see `pillarbox ctl sieve delete`)");
+        return verb_sieve_fail(&s, ERR_INVAL,
+                               PHRASE("sieve.global_deactivate", "a global script cannot be deactivated; it runs until "
+                                                                 "it is deleted (see `pillarbox ctl sieve delete`)"));
     }
     TRY(verb_scripts_list(&s, &all));
     return verb_sieve_report(&s, "", verb_scripts_activate(&s, &all, "", true));

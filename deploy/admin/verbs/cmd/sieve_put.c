@@ -49,9 +49,11 @@ static enum err global_put(struct verb_sieve *s, const char *name, struct slice 
 {
     const bool runs = verb_sieve_global_runs(name);
     if (verb_given(s->verb, "active") || (verb_given(s->verb, "activate") && !runs)) {
-        return verb_sieve_fail(s, ERR_INVAL,
-                               "a global script cannot be activated; to run it at each delivery, store it with --name "
-                               "before or --name after");
+        return verb_sieve_fail(
+            s, ERR_INVAL,
+            PHRASE("sieve.global_put_active",
+                   "a global script cannot be activated; to run it at each delivery, store it with --name "
+                   "before or --name after"));
     }
     TRY(verb_sieve_global_set(s, name, &text));
     if (!verb_given(s->verb, "no_wait")) {
@@ -134,13 +136,16 @@ static enum err sieve_put_run(struct verb *v)
     TRY(verb_scripts_list(&s, &all));
     const char *name = name_choose(&s, &all);
     if (!script_name_is_valid(slice_str(name)) && verb_sieve_by_api(v)) {
-        return verb_fail(v, ERR_INVAL, "name",
-                         "a script name must be 1 to 512 bytes of UTF-8, without control characters");
+        return verb_fail(
+            v, ERR_INVAL, "name",
+            CODED("sieve.bad_name", "a script name must be 1 to 512 bytes of UTF-8, without control characters"));
     }
     if (!script_name_is_valid(slice_str(name))) {
-        return verb_sieve_fail(&s, ERR_INVAL,
-                               "the script needs a valid name: give the script a --name of up to 512 bytes of UTF-8, "
-                               "without control characters");
+        return verb_sieve_fail(
+            &s, ERR_INVAL,
+            PHRASE("sieve.needs_name",
+                   "the script needs a valid name: give the script a --name of up to 512 bytes of UTF-8, "
+                   "without control characters"));
     }
     if (s.global) {
         return verb_sieve_report(&s, name, global_put(&s, name, buf_slice(&file.text)));

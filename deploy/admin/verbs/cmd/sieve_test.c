@@ -120,8 +120,9 @@ static enum err trial_run(struct verb *v, struct trial *t)
     verb_end(v);
     if (result.failed != NULL) {
         return verb_sieve_fail(&t->sieve, ERR_INVAL,
-                               "a script failed on this message, so a real delivery would fall back to Sieve's "
-                               "implicit keep and store the message");
+                               PHRASE("sieve.test_failed",
+                                      "a script failed on this message, so a real delivery would fall back to Sieve's "
+                                      "implicit keep and store the message"));
     }
     return OK;
 }
@@ -145,7 +146,7 @@ static enum err mail_read(struct verb *v, struct trial *t)
     t->to = verb_text(v, "to");
     TRY(brackets_drop(&v->arena, &t->from));
     TRY(brackets_drop(&v->arena, &t->to));
-    return verb_fail_why(v, verb_sieve_message_read(v, &t->from, &t->mail, &why), &why);
+    return verb_fail_coded(v, verb_sieve_message_read(v, &t->from, &t->mail, &why), "sieve.bad_message", &why);
 }
 
 static enum err sieve_test_run(struct verb *v)

@@ -105,20 +105,24 @@ static enum err source_arguments_check(struct verb *v)
         if (arg->text != NULL && ((arg->text[0] == '\0' && !may_be_empty) || !verb_printable(arg->text) ||
                                   strlen(arg->text) > TEXT_BYTES_MAX)) {
             return verb_fail(v, ERR_INVAL, arg->name,
-                             "the value of `%s` must be 1 to %d bytes long, without control characters", arg->name,
-                             TEXT_BYTES_MAX);
+                             CODED("source.bad_text option most",
+                                   "the value of `%s` must be 1 to %d bytes long, without control characters"),
+                             arg->name, TEXT_BYTES_MAX);
         }
     }
     if (name[0] == '-') {
-        return verb_misuse(v, "name", "the name must not begin with a dash");
+        return verb_misuse(v, "name", CODED("source.name_dash", "the name must not begin with a dash"));
     }
     if (strlen(name) > VERB_SOURCE_NAME_BYTES_MAX || strchr(name, '.') != NULL ||
         !domain_name_valid(slice_str(name), DOMAIN_DNS)) {
-        return verb_fail(v, ERR_INVAL, "name", "a source's name must consist of up to 63 letters, digits, '-' and '_'");
+        return verb_fail(
+            v, ERR_INVAL, "name",
+            CODED("source.bad_name", "a source's name must consist of up to 63 letters, digits, '-' and '_'"));
     }
     if (!verb_given(v, "imap") && !verb_given(v, "maildir")) {
         return verb_fail(v, ERR_INVAL, NULL,
-                         "a source needs --imap or --maildir, to specify how mail is read from the old server");
+                         CODED("source.no_reader",
+                               "a source needs --imap or --maildir, to specify how mail is read from the old server"));
     }
     return OK;
 }
@@ -145,13 +149,17 @@ static enum err server_option_read(struct verb *v, const struct server_option *o
         port = o->tls_port;
     }
     if (endpoint_parse(text, port, &endpoint) != OK) { /* not quoted: it may be a URL with a password */
-        return verb_fail(v, ERR_INVAL, o->name, "--%s must have the form HOST, HOST:PORT or [IPv6]:PORT", o->name);
+        return verb_fail(v, ERR_INVAL, o->name,
+                         CODED("source.bad_server option", "--%s must have the form HOST, HOST:PORT or [IPv6]:PORT"),
+                         o->name);
     }
     server.implicit_tls = server.implicit_tls || endpoint.port == o->tls_port;
     if (server.implicit_tls && tls == PB__SOURCE__TLS__OFF) {
         return verb_fail(
             v, ERR_INVAL, o->name,
-            "the server in --%s accepts only TLS connections (implicit TLS), so it cannot be used with --tls off",
+            CODED(
+                "source.implicit_tls option",
+                "the server in --%s accepts only TLS connections (implicit TLS), so it cannot be used with --tls off"),
             o->name);
     }
     server.host = arena_slice_str(&v->arena, endpoint.host);
@@ -167,8 +175,9 @@ static enum err master_password_read(struct verb *v, Pb__Source *s)
 {
     SCOPED_BUF(why, REASON_BYTES_MAX);
     SCOPED(buf_wipe) struct buf text = {.limit_bytes = PASSWORD_FILE_BYTES_MAX};
-    TRY(verb_fail_why(v, verb_read(v, "password_file", &text, &why), &why));
-    TRY(verb_fail_why(v, password_file_trim(verb_input_label(v, "password_file"), &text, &why), &why));
+    TRY(verb_fail_coded(v, verb_read(v, "password_file", &text, &why), "input.unreadable", &why));
+    TRY(verb_fail_coded(v, password_file_trim(verb_input_label(v, "password_file"), &text, &why), "input.bad_password",
+                        &why));
     s->password = arena_slice_str(&v->arena, buf_slice(&text));
     TRY_ALLOC(s->password);
     return OK;
@@ -193,10 +202,11 @@ static enum err authorities_read(struct verb *v, Pb__Source *s)
     SCOPED_BUF(pem, CA_BYTES_MAX);
     if (s->tls != PB__SOURCE__TLS__VERIFY) {
         return verb_fail(v, ERR_INVAL, "ca_file",
-                         "--ca-file needs --tls verify, because the other TLS modes do not check certificates");
+                         CODED("source.ca_needs_verify",
+                               "--ca-file needs --tls verify, because the other TLS modes do not check certificates"));
     }
-    TRY(verb_fail_why(v, verb_read(v, "ca_file", &pem, &why), &why));
-    TRY(verb_fail_why(v, authorities_try(buf_slice(&pem), &why), &why));
+    TRY(verb_fail_coded(v, verb_read(v, "ca_file", &pem, &why), "input.unreadable", &why));
+    TRY(verb_fail_coded(v, authorities_try(buf_slice(&pem), &why), "input.bad_authorities", &why));
     s->ca = (ProtobufCBinaryData){pem.len, arena_dup(&v->arena, buf_slice(&pem).p, pem.len)};
     TRY_ALLOC(s->ca.data);
     return OK;
@@ -211,13 +221,15 @@ static enum err master_login_read(struct verb *v, Pb__Source *s)
     s->token_url = option_text(v, "token_url");
     s->token_scope = option_text(v, "token_scope");
     if (s->token_url[0] != '\0' && external_url_parse(s->token_url, &url) != OK) { /* not quoted, as a server's */
-        return verb_fail(v, ERR_INVAL, "token_url",
-                         "--token-url must be an https:// URL, or an http:// URL on this machine");
+        return verb_fail(
+            v, ERR_INVAL, "token_url",
+            CODED("source.bad_token_url", "--token-url must be an https:// URL, or an http:// URL on this machine"));
     }
     if (s->login_format[0] == '\0') {
         return OK;
     }
-    return verb_fail_why(v, source_name_write(s->login_format, s->user, "user", &name, &why), &why);
+    return verb_fail_coded(v, source_name_write(s->login_format, s->user, "user", &name, &why),
+                           "source.bad_login_format", &why);
 }
 
 static enum err skipped_folders_read(struct verb *v, Pb__Source *s)
@@ -228,8 +240,10 @@ static enum err skipped_folders_read(struct verb *v, Pb__Source *s)
     while (rest.n > 0) {
         const struct slice name = piece_take(&rest, ',');
         if (name.n == 0 || slice_ieq_str(name, "INBOX")) {
-            return verb_fail(v, ERR_INVAL, "skip_folders",
-                             "--skip-folders must list folder names, and must not include INBOX or an empty name");
+            return verb_fail(
+                v, ERR_INVAL, "skip_folders",
+                CODED("source.bad_skip_folders",
+                      "--skip-folders must list folder names, and must not include INBOX or an empty name"));
         }
         s->skip_folders[s->n_skip_folders] = arena_slice_str(&v->arena, name);
         if (s->skip_folders[s->n_skip_folders++] == NULL) {
@@ -275,10 +289,12 @@ static enum err use_read(struct verb *v, struct slice item, Pb__SourceUse **out)
     struct slice name = item;
     use.special_use = folders_use_of(piece_take(&name, '='));
     if (use.special_use == SPECIAL_USE_NONE || name.n == 0) {
-        return verb_fail(v, ERR_INVAL, "uses",
-                         "--uses takes USE=NAME, where USE is `all`, `archive`, `drafts`, `flagged`, `junk`, `sent` or "
-                         "`trash`; '%.*s' is not of that form",
-                         (int)item.n, (const char *)item.p);
+        return verb_fail(
+            v, ERR_INVAL, "uses",
+            CODED("source.bad_use value",
+                  "--uses takes USE=NAME, where USE is `all`, `archive`, `drafts`, `flagged`, `junk`, `sent` or "
+                  "`trash`; '%.*s' is not of that form"),
+            (int)item.n, (const char *)item.p);
     }
     use.name = arena_slice_str(&v->arena, name);
     *out = arena_dup(&v->arena, &use, sizeof(use));
@@ -303,7 +319,8 @@ static enum err file_options_read(struct verb *v, Pb__Source *s)
 {
     struct folder_namespace names;
     SCOPED_BUF(why, REASON_BYTES_MAX);
-    TRY(verb_fail_why(v, namespace_parse(verb_text(v, "prefix"), verb_text(v, "separator"), &names, &why), &why));
+    TRY(verb_fail_coded(v, namespace_parse(verb_text(v, "prefix"), verb_text(v, "separator"), &names, &why),
+                        "namespace.invalid", &why));
     s->prefix = (char *)(uintptr_t)namespace_prefix(names);
     s->separator = option_text(v, "separator");
     s->maildir = option_text(v, "maildir");
@@ -315,7 +332,7 @@ static enum err file_options_read(struct verb *v, Pb__Source *s)
     if (s->maildir[0] == '\0') {
         return OK;
     }
-    return verb_fail_why(v, maildir_source_check(s, &why), &why);
+    return verb_fail_coded(v, maildir_source_check(s, &why), "source.bad_maildir", &why);
 }
 
 /* --- what the operator should know --- */
@@ -327,45 +344,56 @@ static void options_warn(struct verb *v, const Pb__Source *s)
     char option[64];
     for (size_t i = 0; s->maildir[0] == '\0' && i < sizeof(for_files) / sizeof(for_files[0]); i++) {
         if (verb_given(v, for_files[i])) {
-            verb_warn(v, "%s has no effect without --maildir", verb_option_name(for_files[i], option));
+            verb_warn(v, CODED("source.needs_maildir option", "%s has no effect without --maildir"),
+                      verb_option_name(for_files[i], option));
         }
     }
     if (s->maildir[0] != '\0' && maildir_path_is_shared(s->maildir)) {
-        verb_warn(v, "the path in --maildir has neither %%n nor %%u, so several accounts would get the same mail");
+        verb_warn(v,
+                  CODED("source.shared_path",
+                        "the path in --maildir has neither %%n nor %%u, so several accounts would get the same mail"));
     }
     if ((s->imap == NULL || s->user[0] == '\0') && s->layout == PB__SOURCE__LAYOUT__FS && !verb_given(v, "separator")) {
-        verb_warn(v, "the folder separator may be wrong: this command assumes '.', but Dovecot with LAYOUT=fs "
-                     "announces the separator '/' by default; use --separator to specify the old server's separator");
+        verb_warn(
+            v, CODED("source.separator",
+                     "the folder separator may be wrong: this command assumes '.', but Dovecot with LAYOUT=fs "
+                     "announces the separator '/' by default; use --separator to specify the old server's separator"));
     }
     if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] == '\0') {
-        verb_warn(v, "without --user, there is no master login to the old server, so mail can be imported only with "
-                     "the users' own passwords (the import's option --passwords)");
+        verb_warn(v,
+                  CODED("source.no_master_passwords",
+                        "without --user, there is no master login to the old server, so mail can be imported only with "
+                        "the users' own passwords (the import's option --passwords)"));
     }
     if (s->imap != NULL && s->user[0] == '\0' && s->maildir[0] != '\0') {
-        verb_warn(v, "without --user, there is no master login to the old server, so an import can log in only with "
+        verb_warn(
+            v, CODED("source.no_master_login",
+                     "without --user, there is no master login to the old server, so an import can log in only with "
                      "the users' own passwords (the import's option --passwords). Without those passwords, the import "
-                     "reads only the files in --maildir, which must then be the old server's own files");
+                     "reads only the files in --maildir, which must then be the old server's own files"));
     }
     if (s->login_format[0] != '\0' && strstr(s->login_format, "%u") == NULL && strstr(s->login_format, "%d") == NULL) {
-        verb_warn(v, "--login-format has neither %%u nor %%d, so users with the same local part in different domains "
-                     "would get the same mail");
+        verb_warn(
+            v, CODED("source.login_format",
+                     "--login-format has neither %%u nor %%d, so users with the same local part in different domains "
+                     "would get the same mail"));
     }
     if (s->imap != NULL && s->pop3 == NULL) {
-        verb_warn(
-            v,
-            "without --pop3 the UIDLs are not kept from the old server, so POP3 clients will download all mail again");
+        verb_warn(v, CODED("source.no_pop3", "without --pop3 the UIDLs are not kept from the old server, so POP3 "
+                                             "clients will download all mail again"));
     }
     if (s->imap != NULL && s->managesieve == NULL && s->scripts[0] == '\0') {
-        verb_warn(v, "without --managesieve no Sieve script is imported from the old server");
+        verb_warn(
+            v, CODED("source.no_managesieve", "without --managesieve no Sieve script is imported from the old server"));
     }
 }
 
 static void probe_finding_tell(void *verb, enum probe_finding finding, const char *text)
 {
     if (finding == PROBE_FAULT) {
-        verb_warn(verb, "%s", text);
+        verb_warn(verb, CODED("source.probe diagnosis", "%s"), text);
     } else {
-        verb_say(verb, "%s", text);
+        verb_say(verb, CODED("source.probe diagnosis", "%s"), text);
     }
 }
 
@@ -390,8 +418,8 @@ static enum err servers_probe(struct verb *v, const Pb__Source *s)
     TRY(verb_sources_open(v, &sources));
     source_probe_run(&(struct source_probe){sources.sources, s, verb_text(v, "try"), probe_finding_tell, v});
     if (s->imap != NULL && s->user[0] != '\0' && !verb_given(v, "try")) {
-        verb_say(
-            v, "Add --try USER to test the master user's login, and to see the extensions that IMAP offers after it.");
+        verb_say(v, CODED("source.try_advice", "Add --try USER to test the master user's login, and to see the "
+                                               "extensions that IMAP offers after it."));
     }
     return OK;
 }
@@ -401,7 +429,8 @@ static enum err servers_probe(struct verb *v, const Pb__Source *s)
 static enum err source_put(struct verb *v, Pb__OpSettingSet *op, void *source)
 {
     if (op->setting->version != 0 && !verb_given(v, "replace")) {
-        return verb_fail(v, ERR_EXISTS, "name", "a source with this name already exists; use --replace to change it");
+        return verb_fail(v, ERR_EXISTS, "name",
+                         CODED("source.exists", "a source with this name already exists; use --replace to change it"));
     }
     verb_audit(v, op->setting->name, verb_source_options(v, op->setting->source), verb_source_options(v, source));
     op->setting->source = source;
@@ -438,7 +467,9 @@ VERB(source_add) = {
              "[--skip-folders NAME,...] "
              "[--connections N] [--maildir PATH] [--layout maildir++|fs] [--scripts PATH] [--active-script PATH] "
              "[--prefix TEXT] [--separator CHAR] [--uidl-format FORMAT] [--uses USE=NAME,...] [--replace]",
-    .errors = {{ERR_LIMIT, "there can be at most 1,000 sources (old servers), each with at most 64 KiB of settings"}},
+    .errors = {{ERR_LIMIT,
+                PHRASE("source.limit",
+                       "there can be at most 1,000 sources (old servers), each with at most 64 KiB of settings")}},
     .run = source_add_run,
     .route = "POST /v1/sources",
     .traits = VERB_LONG,

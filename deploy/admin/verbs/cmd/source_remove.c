@@ -47,11 +47,13 @@ static enum err source_unused_check(struct verb *v, struct source_users *users)
 {
     TRY(verb_users_walk(v, "", source_user_count, users));
     if (users->n > 0) {
-        return verb_fail_on(v, ERR_NONEMPTY, "name", users->source,
-                            "the source (the old server) cannot be removed, because %zu of its accounts, such as %s, "
-                            "are not fully migrated (they are remote or held); finish migrating these accounts to this "
-                            "cluster first (see `pillarbox ctl account switch`)",
-                            users->n, verb_safe(&v->arena, users->first));
+        return verb_fail_on(
+            v, ERR_NONEMPTY, "name", users->source,
+            CODED("source.in_use accounts example",
+                  "the source (the old server) cannot be removed, because %zu of its accounts, such as %s, "
+                  "are not fully migrated (they are remote or held); finish migrating these accounts to this "
+                  "cluster first (see `pillarbox ctl account switch`)"),
+            users->n, verb_safe(&v->arena, users->first));
     }
     return OK;
 }
@@ -85,9 +87,11 @@ static enum err source_remove_run(struct verb *v)
     const enum err e = source_unused_check(v, &users);
     if (e != OK &&
         verb_setting_change(v, PB__SETTING_KIND__SETTING_SOURCE, users.source, source_put_back, &packed) != OK) {
-        verb_warn(v,
+        verb_warn(
+            v,
+            CODED("source.removal_unchecked",
                   "the source (the old server) was removed, but a final check could not confirm that no account uses "
-                  "it, and the attempt to undo the removal failed; add it again with `pillarbox ctl source add`");
+                  "it, and the attempt to undo the removal failed; add it again with `pillarbox ctl source add`"));
     }
     return e;
 }

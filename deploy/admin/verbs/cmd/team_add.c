@@ -26,7 +26,8 @@ static enum err team_add_folder_check(struct verb *v, const struct verb_param *p
     struct name_path path;
     *out = 0;
     if (name_split(slice_str(text), &path) != OK) {
-        return verb_fail(v, ERR_INVAL, p->name, "'%s' is not a valid folder name", verb_safe(&v->arena, text));
+        return verb_fail(v, ERR_INVAL, p->name, CODED("team.bad_folder folder", "'%s' is not a valid folder name"),
+                         verb_safe(&v->arena, text));
     }
     return OK;
 }
@@ -62,7 +63,8 @@ static enum err member_find(struct verb *v, const char *team, const char *given,
         TRY(verb_in_view(v, given, &seen));
     }
     if (!seen) {
-        return verb_fail_on(v, ERR_PERM, "member", given, "this address or domain is not one of yours");
+        return verb_fail_on(v, ERR_PERM, "member", given,
+                            CODED("rights.not_yours", "this address or domain is not one of yours"));
     }
     return verb_share_grantee(v, "member", team, given, out);
 }
@@ -80,7 +82,9 @@ static enum err members_find(struct verb *v, const char *team, struct verb_texts
         if (strcmp(name, GRANTEE_ANYONE_NAME) == 0 || verb_name_same(v, name, team) ||
             (strcmp(mail_address_domain(name), domain) != 0 && strcmp(mail_address_domain(name), other) != 0)) {
             return verb_fail_on(v, ERR_INVAL, "member", name,
-                                "a team member must be another user of %s, which is the team's domain", domain);
+                                CODED("team.other_domain domain",
+                                      "a team member must be another user of %s, which is the team's domain"),
+                                domain);
         }
         members.list[i] = (char *)(uintptr_t)name;
     }
@@ -130,15 +134,18 @@ static enum err team_size_check(struct verb *v, const char *address, struct verb
     TRY(store_optional(existing_size_add(v, address, &size)));
     if (size.grantees.n > RIGHTS_GRANTEES_MAX) {
         return verb_fail(v, ERR_LIMIT, "member",
-                         "a team can have at most %u members, and this one would have %zu; nothing was changed",
+                         CODED("team.too_many most members",
+                               "a team can have at most %u members, and this one would have %zu; nothing was changed"),
                          RIGHTS_GRANTEES_MAX, size.grantees.n);
     }
     /* A member also has a right for the folders that are created later. */
     if (size.other_rights + requested * (size_max(size.folders, named_folders) + 1) > RIGHTS_ROWS_MAX) {
-        return verb_fail(v, ERR_LIMIT, "member",
-                         "the number of a team's members times the number of its folders can be at most %u; nothing "
-                         "was changed",
-                         RIGHTS_ROWS_MAX);
+        return verb_fail(
+            v, ERR_LIMIT, "member",
+            CODED("team.too_many_rights most",
+                  "the number of a team's members times the number of its folders can be at most %u; nothing "
+                  "was changed"),
+            RIGHTS_ROWS_MAX);
     }
     return OK;
 }
@@ -201,7 +208,8 @@ static enum err existing_account_take(struct verb *v, const char *name)
 {
     bool is_team;
     if (verb_given(v, "only_new")) {
-        return verb_fail_on(v, ERR_EXISTS, "address", name, "this address has a mailbox already");
+        return verb_fail_on(v, ERR_EXISTS, "address", name,
+                            CODED("team.has_mailbox", "this address has a mailbox already"));
     }
     TRY(verb_administrator_guard(v, "address", name));
     TRY(verb_team_is_marked(v, name, &is_team));
@@ -209,9 +217,11 @@ static enum err existing_account_take(struct verb *v, const char *name)
         return OK;
     }
     verb_code(v, "not_a_team");
-    return verb_fail_on(v, ERR_EXISTS, "address", name,
-                        "this address belongs to a user and not to a team; use --convert to give the members all of "
-                        "that user's mail");
+    return verb_fail_on(
+        v, ERR_EXISTS, "address", name,
+        CODED("team.is_user",
+              "this address belongs to a user and not to a team; use --convert to give the members all of "
+              "that user's mail"));
 }
 
 static enum err new_team_mark(struct verb *v, const char *name)
@@ -264,9 +274,11 @@ static enum err members_add(struct verb *v, struct account_ref *team, struct ver
     for (size_t i = 0; i < members.n; i++) {
         const enum err e = member_add(v, team, members.list[i], &revoked);
         if (e == ERR_LIMIT) {
-            return verb_fail_on(v, e, "member", members.list[i],
-                                "this user has reached a limit on shared folders or sender addresses, so only the "
-                                "members before it in the request were added to the team");
+            return verb_fail_on(
+                v, e, "member", members.list[i],
+                CODED("team.member_limit",
+                      "this user has reached a limit on shared folders or sender addresses, so only the "
+                      "members before it in the request were added to the team"));
         }
         TRY(e);
     }
@@ -285,7 +297,8 @@ static enum err team_add_run(struct verb *v)
         if (dot_level_is_in(folders.list[i])) {
             return verb_fail(
                 v, ERR_INVAL, "folder",
-                "no level of a folder's name may be '.' or '..'; the levels are the parts between the slashes");
+                CODED("team.dot_folder",
+                      "no level of a folder's name may be '.' or '..'; the levels are the parts between the slashes"));
         }
     }
     TRY(verb_require(v, FEATURE_SHARES));
@@ -320,7 +333,9 @@ VERB(team_add) = {
     .params = team_add_params,
     .fields = team_add_fields,
     .missing = VERB_NO_DOMAIN,
-    .errors = {{ERR_EXISTS, "the address is an alias; remove the alias first (see `pillarbox ctl alias remove`)"}},
+    .errors = {{ERR_EXISTS,
+                PHRASE("team.is_alias",
+                       "the address is an alias; remove the alias first (see `pillarbox ctl alias remove`)")}},
     .run = team_add_run,
     .route = "POST /v1/teams/{address}/members",
     .role = ROLE_DOMAIN,

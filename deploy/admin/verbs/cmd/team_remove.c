@@ -66,7 +66,7 @@ static enum err team_remove_run(struct verb *v)
         verb_unread_team_warn(v, team.name);
     }
     if (verb_given(v, "dry_run")) {
-        verb_say(v, "nothing was changed");
+        verb_say(v, CODED("nothing_changed", "nothing was changed"));
         return OK;
     }
     return leaving_members_remove(v, &team, members);

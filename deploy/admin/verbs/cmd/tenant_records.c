@@ -22,7 +22,7 @@ static enum err tenant_records_day_check(struct verb *v, const struct verb_param
     if (day_parse(slice_str(text), out)) {
         return OK;
     }
-    return verb_refuse(v, p->name, "a day must be written like 2030-01-31 (YYYY-MM-DD)");
+    return verb_refuse(v, p->name, CODED("value.day", "a day must be written like 2030-01-31 (YYYY-MM-DD)"));
 }
 
 static const struct verb_param tenant_records_params[] = {
@@ -75,13 +75,15 @@ static enum err days_choose(struct verb *v, Pb__ReadUsageRecords *req)
     uint64_t day = verb_number(v, "from");
     req->last_day = verb_given(v, "to") ? (uint32_t)verb_number(v, "to") : UINT32_MAX;
     if (day > req->last_day) {
-        return verb_refuse(v, "to", "the last day must not be before the first day");
+        return verb_refuse(v, "to", CODED("value.day_order", "the last day must not be before the first day"));
     }
     if (after.n > 0 && (dot == after.n || !day_parse(slice_sub(after, 0, dot), &day) ||
                         slice_u64(slice_sub(after, dot + 1, after.n), &req->after_tenant) != OK)) {
-        return verb_refuse(v, "after",
-                           "the cursor is not valid for this list; to get the next page, pass the cursor that the "
-                           "previous page returned");
+        return verb_refuse(
+            v, "after",
+            CODED("page.foreign_cursor",
+                  "the cursor is not valid for this list; to get the next page, pass the cursor that the "
+                  "previous page returned"));
     }
     req->first_day = (uint32_t)day;
     return OK;

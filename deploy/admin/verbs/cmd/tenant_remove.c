@@ -65,8 +65,10 @@ VERB(tenant_remove) = {
     .help = "remove a tenant and revoke its tokens; --recursive also removes its domains, users and mail",
     .params = tenant_remove_params,
     .missing = VERB_NO_TENANT,
-    .errors = {{ERR_NONEMPTY, "the tenant still has domains; remove the domains first, or use `recursive` to remove "
-                              "them with all their users and mail"}},
+    .errors = {{ERR_NONEMPTY,
+                PHRASE("tenant.not_empty",
+                       "the tenant still has domains; remove the domains first, or use `recursive` to remove "
+                       "them with all their users and mail")}},
     .run = tenant_remove_run,
     .route = "DELETE /v1/tenants/{tenant}",
     .role = ROLE_PROVIDER,

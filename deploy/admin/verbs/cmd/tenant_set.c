@@ -8,9 +8,11 @@ static enum err tenant_name_check(struct verb *v, const struct verb_param *p, co
 {
     (void)out;
     if (!dir_tenant_name_valid(slice_str(text))) {
-        return verb_fail(v, ERR_INVAL, p->name,
-                         "a tenant's name must consist of up to 63 characters from a-z, 0-9, '.', '_' and '-', and "
-                         "must begin with a-z or 0-9");
+        return verb_fail(
+            v, ERR_INVAL, p->name,
+            CODED("tenant.bad_name",
+                  "a tenant's name must consist of up to 63 characters from a-z, 0-9, '.', '_' and '-', and "
+                  "must begin with a-z or 0-9"));
     }
     return OK;
 }
@@ -22,7 +24,8 @@ static enum err external_id_check(struct verb *v, const struct verb_param *p, co
     if (!dir_external_id_valid(slice_str(text)) || !verb_printable(text) ||
         utf8_valid_bytes(slice_str(text), &stop) != strlen(text)) {
         return verb_fail(v, ERR_INVAL, p->name,
-                         "an external id must be at most 128 bytes of UTF-8, without control characters");
+                         CODED("tenant.bad_external_id",
+                               "an external id must be at most 128 bytes of UTF-8, without control characters"));
     }
     return OK;
 }
@@ -74,10 +77,12 @@ static enum err tenant_edit(struct verb *v, Pb__Tenant *io)
 static void excess_warn(struct verb *v, const char *what, uint64_t count, uint64_t limit)
 {
     if (limit != 0 && count > limit) {
-        verb_warn_on(v, verb_text(v, "tenant"),
-                     "the tenant is above its limit of %s; the limit is stored, but nothing that the tenant already "
-                     "has is removed",
-                     what);
+        verb_warn_on(
+            v, verb_text(v, "tenant"),
+            CODED("tenant.above_limit limit",
+                  "the tenant is above its limit of %s; the limit is stored, but nothing that the tenant already "
+                  "has is removed"),
+            what);
     }
 }
 
@@ -98,7 +103,9 @@ static enum err tenant_set_run(struct verb *v)
     if (t->limits->quota_bytes != 0 && t->counts->unlimited_users > 0) {
         verb_warn_on(
             v, t->name,
-            "some of the tenant's users have no quota, so the tenant's quota limit does not restrict their mail");
+            CODED(
+                "tenant.unlimited_users",
+                "some of the tenant's users have no quota, so the tenant's quota limit does not restrict their mail"));
     }
     verb_version(v, t->version);
     verb_tenant_give(v, t, verb_fields);

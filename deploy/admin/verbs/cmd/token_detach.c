@@ -15,12 +15,15 @@ static enum err detach_check(struct verb *v, const Pb__TokenState *state)
     }
     if (own != ROLE_OPERATOR && own >= creator) {
         verb_code(v, "stronger_administrator");
-        return verb_fail(v, ERR_PERM, NULL,
-                         "only an operator, or a role above the token's creator, can make the token independent");
+        return verb_fail(
+            v, ERR_PERM, NULL,
+            CODED("token.detach_role",
+                  "only an operator, or a role above the token's creator, can make the token independent"));
     }
     if (!verb_bearer_includes(v, state)) {
         verb_code(v, "stronger_than_caller");
-        return verb_fail(v, ERR_PERM, NULL, "the token would have more rights than you have yourself");
+        return verb_fail(v, ERR_PERM, NULL,
+                         CODED("token.detach_rights", "the token would have more rights than you have yourself"));
     }
     return OK;
 }
@@ -51,7 +54,7 @@ VERB(token_detach) = {
     .group = GROUP_CUSTOMERS,
     .help = "make a token independent of the person who created it; this also ends its suspension",
     .params = token_detach_params,
-    .missing = "there is no such token",
+    .missing = PHRASE("no_token", "there is no such token"),
     .run = token_detach_run,
     .route = "POST /v1/tokens/{id}/detach",
     .role = ROLE_TENANT,

@@ -20,7 +20,7 @@ VERB(totp_remove) = {
     .help = "remove a user's second factor, so that a user who has lost the authenticator can sign in to the console "
             "with the password alone",
     .params = totp_remove_params,
-    .missing = "the user has no authenticator (TOTP second factor) to remove",
+    .missing = PHRASE("no_authenticator", "the user has no authenticator (TOTP second factor) to remove"),
     .run = totp_remove_run,
     .route = "DELETE /v1/users/{address}/totp",
     .role = ROLE_DOMAIN,

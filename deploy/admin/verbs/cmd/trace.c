@@ -8,7 +8,7 @@
 static enum err subject_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     if (text[0] == '-') {
-        return verb_misuse(v, p->name, "the id or address must not begin with a dash");
+        return verb_misuse(v, p->name, CODED("trace.dash", "the id or address must not begin with a dash"));
     }
     return verb_type_check(v, p, text, out);
 }
@@ -72,7 +72,7 @@ static enum err trace_run(struct verb *v)
     const bool filtered = v->n_args > (size_t)verb_given(v, "subject") + verb_given(v, "plain");
     size_t n;
     if (!paged && !filtered && !verb_given(v, "subject")) {
-        return verb_misuse(v, "subject", "specify a message id, an address or a filter");
+        return verb_misuse(v, "subject", CODED("trace.nothing_given", "specify a message id, an address or a filter"));
     }
     if (paged || filtered) { /* an older node would skip what it does not know */
         TRY(verb_require(v, FEATURE_TRACE));
@@ -83,9 +83,11 @@ static enum err trace_run(struct verb *v)
     }
     TRY(verb_trace_all(v, &req, &n));
     if (n == 0 && !v->incomplete) {
-        return verb_missing(v, ERR_NOTFOUND, verb_subject(v),
-                            "the history has no such mail; the delivery history is limited in age by relay.history and "
-                            "in size by relay.history_size, so look for older mail in the mail log");
+        return verb_missing(
+            v, ERR_NOTFOUND, verb_subject(v),
+            PHRASE("trace.no_mail",
+                   "the history has no such mail; the delivery history is limited in age by relay.history and "
+                   "in size by relay.history_size, so look for older mail in the mail log"));
     }
     return OK;
 }

@@ -9,7 +9,8 @@
 static enum err quota_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_bytes)
 {
     if (config_bytes_parse(text, out_bytes) != OK) {
-        return verb_fail_on(v, ERR_INVAL, p->name, "--quota", "'%s': " VERB_BAD_SIZE, text);
+        return verb_fail_on(v, ERR_INVAL, p->name, "--quota", CODED("value.invalid value reason", "'%s': %p"), text,
+                            NESTED(VERB_BAD_SIZE));
     }
     return OK;
 }

@@ -20,9 +20,11 @@ static enum err user_apple_profile_run(struct verb *v)
     TRY(verb_public_settings(v, &settings));
     if (!autoconfig_is_complete(&settings)) {
         verb_code(v, "no_mail_ports");
-        return verb_fail(v, ERR_NOTFOUND, NULL,
-                         "cannot create a profile for Apple devices: the server has no public ports for reading mail, "
-                         "or none for sending mail");
+        return verb_fail(
+            v, ERR_NOTFOUND, NULL,
+            CODED("apple_profile.no_ports",
+                  "cannot create a profile for Apple devices: the server has no public ports for reading mail, "
+                  "or none for sending mail"));
     }
     TRY(verb_brand_of_domain(v, user->name, &brand));
     settings.provider = brand->name;

@@ -22,7 +22,7 @@ static enum err user_disable_run(struct verb *v)
     verb_unread_teams_warn(v, user.name);
     verb_tokens_user_end_warn(v, user.name);
     if (verb_given(v, "dry_run")) {
-        verb_say(v, "nothing was changed");
+        verb_say(v, CODED("nothing_changed", "nothing was changed"));
         return OK;
     }
     return verb_user_disabled_set(v, &user, true);

@@ -19,9 +19,9 @@ static enum err user_leave_folder_check(struct verb *v, const struct verb_param 
     (void)out;
     if (name_split(slice_str(text), &path) != OK || path.n != 1 || name_is_inbox(&path) || dot_level_is_in(text) ||
         special_use_of_name(slice_str(text)) != SPECIAL_USE_NONE) {
-        return verb_refuse(
-            v, p->name,
-            "the folder name must not contain /, and must not be the name of a special folder such as INBOX or Trash");
+        return verb_refuse(v, p->name,
+                           CODED("leave.bad_folder", "the folder name must not contain /, and must not be the name of "
+                                                     "a special folder such as INBOX or Trash"));
     }
     return OK;
 }
@@ -125,8 +125,9 @@ static enum err user_leave_run(struct verb *v)
     if (l.remove && verb_given(v, "reply")) {
         return verb_refuse(
             v, "reply",
-            "cannot both remove the mailbox and set an automatic reply, because a removed mailbox cannot send an "
-            "automatic reply; remove the mailbox later, when the reply is no longer needed");
+            CODED("leave_reply",
+                  "cannot both remove the mailbox and set an automatic reply, because a removed mailbox cannot send an "
+                  "automatic reply; remove the mailbox later, when the reply is no longer needed"));
     }
     TRY(leaver_find(v, &l));
     if (l.remove && verb_account_read(v, l.user.shard, l.user.id, &row) == ERR_NOTFOUND) {

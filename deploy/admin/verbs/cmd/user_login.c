@@ -11,7 +11,9 @@ static enum err login_name_check(struct verb *v, const struct verb_param *p, con
 {
     (void)out;
     if (!login_name_valid(slice_str(text))) {
-        return verb_refuse(v, p->name, "'%s' is not a valid login name: " LOGIN_NAME_RULE, verb_safe(&v->arena, text));
+        return verb_refuse(v, p->name,
+                           CODED("login.invalid_value name", "'%s' is not a valid login name: " LOGIN_NAME_RULE),
+                           verb_safe(&v->arena, text));
     }
     return OK;
 }
@@ -41,7 +43,8 @@ static enum err login_name_unused(struct verb *v, const Pb__ResolvedTarget *user
     }
     TRY(e);
     if (owner->account != user->account) {
-        return verb_fail(v, ERR_EXISTS, "name", "the login name %s belongs to the user %s", name,
+        return verb_fail(v, ERR_EXISTS, "name",
+                         CODED("login.owned name address", "the login name %s belongs to the user %s"), name,
                          verb_safe(&v->arena, owner->name));
     }
     return OK;
@@ -65,11 +68,13 @@ static enum err source_name_warn(struct verb *v, const Pb__ResolvedTarget *user,
     }
     TRY(verb_account_read(v, (struct shard_id){user->shard}, (struct account_id){user->account}, &r));
     if (r->remote != NULL && r->remote->remote) {
-        verb_warn(v,
+        verb_warn(
+            v,
+            CODED("login.remote_changed name source",
                   "the user's login name has changed while the account is still served by the old server. The cluster "
                   "uses that name to log in there, so the user's sessions now open the mailbox of %s at the source %s "
-                  "(the old server)",
-                  verb_safe(&v->arena, name), r->remote->source);
+                  "(the old server)"),
+            verb_safe(&v->arena, name), r->remote->source);
     }
     return OK;
 }
@@ -77,7 +82,8 @@ static enum err source_name_warn(struct verb *v, const Pb__ResolvedTarget *user,
 static enum err login_names_check(struct verb *v, const Pb__ResolvedTarget *user, struct verb_texts names)
 {
     if (names.n > LOGIN_NAMES_MAX) {
-        return verb_refuse(v, "name", "a user can have at most %d login names", LOGIN_NAMES_MAX);
+        return verb_refuse(v, "name", CODED("login.limit most", "a user can have at most %d login names"),
+                           LOGIN_NAMES_MAX);
     }
     TRY(verb_require(v, FEATURE_LOGIN_NAMES));
     for (size_t i = 0; i < names.n; i++) {
@@ -114,7 +120,8 @@ VERB(user_login) = {
     .fields = user_login_fields,
     .forms = FORMS_ALL,
     .missing = VERB_NO_USER,
-    .errors = {{ERR_EXISTS, "another user has one of these names as an address or a login name"}},
+    .errors = {{ERR_EXISTS,
+                PHRASE("login.taken", "another user has one of these names as an address or a login name")}},
     .run = user_login_run,
     .route = "PUT /v1/users/{address}/login-names",
     .role = ROLE_PROVIDER,

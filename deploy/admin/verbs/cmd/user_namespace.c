@@ -29,10 +29,10 @@ static enum err slashed_warn(struct verb *v, const Pb__MailboxInfo *m, void *use
     }
     const char *shown = namespace_client_name(s->names, m->name, &v->arena);
     TRY_ALLOC(shown);
-    verb_warn(
-        v,
-        "clients see the folder \"%s\" as \"%s\", and the IMAP client mbsync skips names with a '/'; rename the folder",
-        verb_safe(&v->arena, m->name), verb_safe(&v->arena, shown));
+    verb_warn(v,
+              CODED("namespace.slash folder shown", "clients see the folder \"%s\" as \"%s\", and the IMAP client "
+                                                    "mbsync skips names with a '/'; rename the folder"),
+              verb_safe(&v->arena, m->name), verb_safe(&v->arena, shown));
     return OK;
 }
 
@@ -45,10 +45,12 @@ static void slashed_folders_warn(struct verb *v, struct shard_id shard, struct a
         return; /* a change is made, and does not fail for its warning */
     }
     if (s.n > NAMED_MAX) {
-        verb_warn(v,
+        verb_warn(
+            v,
+            CODED("namespace.slashes folders",
                   "in total, %zu folders have a name that clients see with a '/', which makes the IMAP client mbsync "
-                  "skip them",
-                  s.n);
+                  "skip them"),
+            s.n);
     }
 }
 
@@ -78,7 +80,8 @@ VERB(user_namespace) = {
     .fields = user_namespace_fields,
     .forms = FORMS_ALL,
     .errors = {{ERR_NONEMPTY,
-                "a folder was created below INBOX while the user's namespace was being changed; try again"}},
+                PHRASE("namespace.changed",
+                       "a folder was created below INBOX while the user's namespace was being changed; try again")}},
     .run = user_namespace_run,
     .route = "PUT /v1/users/{address}/namespace",
     .role = ROLE_DOMAIN,

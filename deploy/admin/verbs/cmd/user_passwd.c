@@ -20,9 +20,9 @@ static enum err external_password_refuse(struct verb *v, const struct verb_user_
     TRY(verb_account_find(v, user->name, &found));
     if (verb_password_is_external(found, user->row->credentials)) {
         verb_code(v, "external_password");
-        return verb_fail(
-            v, ERR_PERM, NULL,
-            "this user's password is checked by an external authentication server; change the password on that server");
+        return verb_fail(v, ERR_PERM, NULL,
+                         CODED("password.elsewhere", "this user's password is checked by an external authentication "
+                                                     "server; change the password on that server"));
     }
     return OK;
 }

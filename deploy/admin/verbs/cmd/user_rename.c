@@ -120,7 +120,9 @@ static enum err rename_explain(struct verb *v, const struct user_rename_renaming
     }
     if (e == ERR_EXISTS && !r->refused) {
         verb_code(v, "address_taken");
-        return verb_fail(v, e, "new_address", "%s is a user already, or an alias that delivers to someone else", to);
+        return verb_fail(v, e, "new_address",
+                         CODED("user.taken address", "%s is a user already, or an alias that delivers to someone else"),
+                         to);
     }
     if (e == ERR_NOTFOUND && r->found) {
         return verb_missing(v, e, to, VERB_NO_DOMAIN);
@@ -134,7 +136,8 @@ static enum err user_rename_run(struct verb *v)
     const char *to = verb_text(v, "new_address");
     struct user_rename_renaming r = {.names.keep_old = !verb_given(v, "no_alias")};
     if (verb_name_same(v, from, to)) {
-        return verb_fail(v, ERR_INVAL, "new_address", "%s and %s are the same address", from, to);
+        return verb_fail(v, ERR_INVAL, "new_address", CODED("user.same first second", "%s and %s are the same address"),
+                         from, to);
     }
     enum err e = user_rename(v, &r);
     if (e != OK) {

@@ -204,12 +204,12 @@ static enum err kept_owner_check(struct verb *v, struct restoring *r)
         return ERR_PERM;
     }
     if (r->move.from != r->move.to && r->wanted == 0) {
-        return verb_fail(
-            v, ERR_PERM, "account",
-            "the account %" PRIu64
-            " had another owner when it was removed, so restoring it would transfer its mail to the present owner of "
-            "the address. If you intend that, select the account explicitly with --account",
-            r->found->account);
+        return verb_fail(v, ERR_PERM, "account",
+                         CODED("restore.other_owner account",
+                               "the account %" PRIu64 " had another owner when it was removed, so restoring it would "
+                               "transfer its mail to the present owner of "
+                               "the address. If you intend that, select the account explicitly with --account"),
+                         r->found->account);
     }
     return OK;
 }
@@ -256,14 +256,17 @@ static void shares_restore(struct verb *v, const struct restoring *r)
     const enum err e = verb_leavers_unshare(v, &owner);
     if (e != OK && e != ERR_UNSUPPORTED) {
         verb_warn_on(v, r->name,
-                     "could not check whether the user still shares folders with people who have left; review "
-                     "`pillarbox ctl share list`");
+                     CODED("restore.shares_unchecked",
+                           "could not check whether the user still shares folders with people who have left; review "
+                           "`pillarbox ctl share list`"));
     }
     if (verb_share_announce(v, &owner) != OK) {
-        verb_warn_on(v, r->name,
-                     "could not update the domain's list of shared folders, so other users may not see the folders "
-                     "that this user shares with `anyone` (the whole domain). To fix the list, share one of those "
-                     "folders with `anyone` again (see `pillarbox ctl share add`)");
+        verb_warn_on(
+            v, r->name,
+            CODED("restore.shares_unlisted",
+                  "could not update the domain's list of shared folders, so other users may not see the folders "
+                  "that this user shares with `anyone` (the whole domain). To fix the list, share one of those "
+                  "folders with `anyone` again (see `pillarbox ctl share add`)"));
     }
 }
 
@@ -274,10 +277,12 @@ static void source_loss_warn(struct verb *v, const struct restoring *r)
     if (name_casefold_same(&v->arena, slice_str(r->name), slice_str(r->found->name), &same) == OK && !same &&
         verb_account_read(v, r->shard, (struct account_id){r->found->account}, &row) == OK && row->remote != NULL &&
         row->remote->period > 0) {
-        verb_warn_on(v, r->name,
-                     "the account was restored under a new address, which has no source (old server) to import mail "
-                     "from. If the account's migration from the old server had not finished, the restored account "
-                     "contains only the mail that was already imported");
+        verb_warn_on(
+            v, r->name,
+            CODED("restore.no_source",
+                  "the account was restored under a new address, which has no source (old server) to import mail "
+                  "from. If the account's migration from the old server had not finished, the restored account "
+                  "contains only the mail that was already imported"));
     }
 }
 
@@ -292,9 +297,13 @@ static enum err user_restore_run(struct verb *v)
     if (e == ERR_EXISTS) {
         verb_code(v, "address_taken");
         if (verb_form(v) == FORM_DATA) {
-            return verb_fail(v, e, "as", "%s is a user or an alias now; choose another address", as);
+            return verb_fail(v, e, "as",
+                             CODED("user.taken_since address", "%s is a user or an alias now; choose another address"),
+                             as);
         }
-        return verb_fail(v, e, "as", "%s is a user or an alias now; choose another address with --as", as);
+        return verb_fail(
+            v, e, "as",
+            CODED("restore.name_taken address", "%s is a user or an alias now; choose another address with --as"), as);
     }
     if (r.found != NULL && !r.named) {
         return verb_missing(v, e, as, VERB_NO_DOMAIN);
@@ -319,8 +328,9 @@ VERB(user_restore) = {
             "storage.undelete_retention after the removal",
     .params = user_restore_params,
     .fields = user_restore_fields,
-    .missing =
-        "no such account is kept for restoring (see `pillarbox ctl user removed`, and storage.undelete_retention)",
+    .missing = PHRASE(
+        "user.not_kept",
+        "no such account is kept for restoring (see `pillarbox ctl user removed`, and storage.undelete_retention)"),
     .run = user_restore_run,
     .route = "POST /v1/users/{address}/restore",
     .role = ROLE_DOMAIN,

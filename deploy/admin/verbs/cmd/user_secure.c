@@ -78,13 +78,14 @@ static enum err new_password_make(struct verb *v, const Pb__Credentials *has, Pb
     struct verb_password password;
     bool same;
     if (v->caller->principal != NULL && !verb_given(v, "password")) {
-        return verb_refuse(v, "password", "the user needs a new password");
+        return verb_refuse(v, "password", CODED("secure.needs_password", "the user needs a new password"));
     }
     TRY(verb_password_take(v, "password", &password));
     TRY(verb_password_is_set(&password, has, &same));
     if (same) {
-        verb_warn(v, "the new password is the same as the user's current password; unless you are repeating an "
-                     "interrupted run, set a different password");
+        verb_warn(v, CODED("secure.same_password",
+                           "the new password is the same as the user's current password; unless you are repeating an "
+                           "interrupted run, set a different password"));
     }
     return verb_password_make(v, &password, out);
 }
@@ -104,15 +105,20 @@ static enum err new_password_take(struct verb *v, const Pb__Credentials *has, st
 static void rest_warn(struct verb *v, const struct verb_secure *s, const Pb__ReadAccountResult *row, bool administrator)
 {
     if (s->external && !s->dry_run) {
-        verb_warn(v, "the user has been disabled, because another server authenticates this user and this command "
-                     "cannot change the password there; secure the account on that server, and then enable the user");
+        verb_warn(
+            v, CODED("secure.elsewhere",
+                     "the user has been disabled, because another server authenticates this user and this command "
+                     "cannot change the password there; secure the account on that server, and then enable the user"));
     }
     if (administrator && !s->dry_run) {
-        verb_warn(v, "the user is an administrator; check the audit log for changes that the attacker has made");
+        verb_warn(v, CODED("secure.administrator",
+                           "the user is an administrator; check the audit log for changes that the attacker has made"));
     }
     if (row->remote != NULL && row->remote->remote) {
-        verb_warn(v, "the account is remote (its mail is still on the old server), and this command does not secure "
-                     "the password, scripts and mail queue on that server; secure them there yourself");
+        verb_warn(v,
+                  CODED("secure.remote",
+                        "the account is remote (its mail is still on the old server), and this command does not secure "
+                        "the password, scripts and mail queue on that server; secure them there yourself"));
     }
 }
 
@@ -175,15 +181,18 @@ static enum err user_secure_run(struct verb *v)
     verb_list(v, "sessions");
     TRY(verb_session_rows(v, s.user.shard, s.user.id, &partial));
     if (partial) {
-        verb_warn(v, "the list of sessions is incomplete; sessions that are missing from it are closed too");
+        verb_warn(v, CODED("secure.sessions",
+                           "the list of sessions is incomplete; sessions that are missing from it are closed too"));
     }
     TRY(pass_run(v, &s, &queued));
     if (!s.dry_run) {
         TRY(verb_secure_repeat(v, &s, pass_run, &queued));
     }
     if (queued.unheld > 0) {
-        verb_warn(v, "some mail that was forwarded to local mailboxes is still queued and may still be delivered. That "
-                     "mail cannot be held, because it also has other recipients or is waiting for free space");
+        verb_warn(
+            v, CODED("secure.not_held",
+                     "some mail that was forwarded to local mailboxes is still queued and may still be delivered. That "
+                     "mail cannot be held, because it also has other recipients or is waiting for free space"));
     }
     TRY(blocked_senders_give(v, s.user.name));
     VERB_FIELDS(v, {"held_recipients", .number = queued.held});

@@ -145,7 +145,7 @@ static enum err user_change(struct verb *v, const struct verb_user_row *user, co
         TRY(verb_recovery_warn(v, user->name));
     }
     if (!same_password && user->row->credentials->n_app_passwords > 0) {
-        verb_warn(v, "the user's application passwords still work");
+        verb_warn(v, CODED("password.app_stay", "the user's application passwords still work"));
     }
     if (switches) {
         TRY(verb_user_disabled_set(v, user, w->values[PROPERTY_DISABLED].number != 0));
@@ -171,8 +171,9 @@ static enum err user_write(struct verb *v, const char *address, const struct wan
     }
     if (e == ERR_NOTFOUND) {
         verb_code(v, "address_taken");
-        return verb_fail_on(v, ERR_EXISTS, "address", address,
-                            "the address is an alias, or belongs to a user who is being removed");
+        return verb_fail_on(
+            v, ERR_EXISTS, "address", address,
+            CODED("user.is_alias", "the address is an alias, or belongs to a user who is being removed"));
     }
     TRY(e);
     return user_change(v, &user, w);

@@ -78,7 +78,7 @@ static const struct verb_cell user_show_fields[] = {
      .title = "may also send as"},
     {"queued_recipients", CELL_NUMBER, "Number of recipients of the user's outgoing mail that is still queued."},
     {"queued_since", CELL_TIME_MS, "Time at which the user's oldest queued message was accepted."},
-    {"held", CELL_TEXT, "Reason why the user's outgoing mail is on hold. Empty if it is not on hold."},
+    {"held", CELL_TEXT, "Reason why the user's outgoing mail is on hold. Empty if it is not on hold.", .coded = true},
     {"limits", CELL_LIST, "Sending limits that apply to the user and their current use, as in `limit show`.",
      verb_limit_cells},
     {"mailboxes", CELL_LIST, "The user's mailboxes (folders) that can hold mail.", user_show_mailbox_cells},

@@ -16,7 +16,7 @@
 static enum err sort_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     if (verb_type_check(v, p, text, out) != OK) {
-        return verb_refuse(v, p->name, "--sort takes name, size, messages or percent");
+        return verb_refuse(v, p->name, CODED("usage.bad_sort", "--sort takes name, size, messages or percent"));
     }
     return OK;
 }
@@ -31,7 +31,8 @@ static enum err over_check(struct verb *v, const struct verb_param *p, const cha
     if (text[digits] != '\0' && config_bytes_parse(text, out) == OK) {
         return OK;
     }
-    return verb_refuse(v, p->name, "--over takes a percentage of the quota or a size, such as 90%% or 5GiB");
+    return verb_refuse(
+        v, p->name, CODED("usage.bad_over", "--over takes a percentage of the quota or a size, such as 90%% or 5GiB"));
 }
 
 static const struct verb_param user_usage_params[] = {
@@ -205,9 +206,11 @@ static enum err sorted_page_cut(struct verb *v, struct user_usage_report *r)
     struct user *all = users_of(r, &n);
     const struct slice after = slice_str(verb_text_or(v, "after", ""));
     if (after.n > 0 && slice_u64(after, &before) != OK) {
-        return verb_refuse(v, "after",
-                           "the cursor is not valid for this list; to get the next page, pass the cursor that the "
-                           "previous page returned");
+        return verb_refuse(
+            v, "after",
+            CODED("page.foreign_cursor",
+                  "the cursor is not valid for this list; to get the next page, pass the cursor that the "
+                  "previous page returned"));
     }
     const size_t first = size_min(before, n);
     const size_t taken = size_min(n - first, verb_page_limit(v));
@@ -267,7 +270,7 @@ VERB(user_usage) = {
     .params = user_usage_params,
     .fields = user_usage_fields,
     .forms = FORMS_ALL,
-    .missing = "there is no such user or domain",
+    .missing = PHRASE("no_user_or_domain", "there is no such user or domain"),
     .run = user_usage_run,
     .route = "GET /v1/usage",
     .role = ROLE_DOMAIN,

@@ -8,7 +8,8 @@
 static enum err moment_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_ms)
 {
     if (config_ms_parse(text, out_ms) == OK) {
-        return verb_refuse(v, p->name, "give a date or a time, such as 2026-11-30, instead of a duration");
+        return verb_refuse(v, p->name,
+                           CODED("away.duration", "give a date or a time, such as 2026-11-30, instead of a duration"));
     }
     return verb_type_check(v, p, text, out_ms);
 }
@@ -58,9 +59,9 @@ static enum err vacation_set_edit(struct verb *v, const Pb__Vacation *old, void 
         *made = *old;
     }
     members_take(v, made);
-    const char *problem = import_vacation_problem(made, &member);
+    const struct phrase *problem = import_vacation_problem(made, &member);
     if (problem != NULL) {
-        return verb_fail(v, ERR_INVAL, member, "%s", problem);
+        return verb_fail(v, ERR_INVAL, member, "%p", NESTED(problem));
     }
     *out = made;
     return OK;

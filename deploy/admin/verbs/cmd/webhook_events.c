@@ -23,7 +23,7 @@ static const struct verb_cell webhook_events_rows[] = {
     {"last_attempt", CELL_TIME_MS, "Time at which the last delivery attempt ended.", .only = FORM_JSON | FORM_DATA},
     {"next_attempt", CELL_TIME_MS, "Time at which the next delivery attempt is due."},
     {"status", CELL_NUMBER, "HTTP status code of the last response from the webhook's URL."},
-    {"error", CELL_TEXT, "Reason why the last delivery attempt got no HTTP response."},
+    {"error", CELL_TEXT, "Reason why the last delivery attempt got no HTTP response.", .coded = true},
     {"body", CELL_TEXT, "JSON body that is posted to the webhook's URL.", .only = FORM_JSON | FORM_DATA},
     {NULL},
 };
@@ -48,7 +48,9 @@ static enum err delivery_give(struct verb *v, const Pb__WebhookDelivery *d)
              {"state", .text = states[d->state]}, {"attempts", .number = d->attempts},
              {"last_attempt", .number = d->attempt_ms}, {"next_attempt", .number = d->due_ms},
              {"status", .number = d->http_status, .none = d->http_status == 0},
-             {"error", .text = d->error, .none = d->error[0] == '\0'}, {"body", .text = body});
+             {"error", .text = d->error, .phrase = phrase_of_stored(pb_slice(d->error_phrase), d->error),
+              .none = d->error[0] == '\0'},
+             {"body", .text = body});
     return OK;
 }
 
@@ -108,8 +110,10 @@ VERB(webhook_events) = {
     .rows = webhook_events_rows,
     .forms = FORMS_ALL,
     .missing = VERB_NO_WEBHOOK,
-    .errors = {{ERR_INVAL, "the cursor is not valid for this list; to get the next page, pass the cursor that the "
-                           "previous page returned"}},
+    .errors = {{ERR_INVAL,
+                PHRASE("page.foreign_cursor",
+                       "the cursor is not valid for this list; to get the next page, pass the cursor that the "
+                       "previous page returned")}},
     .run = webhook_events_run,
     .route = "GET /v1/webhooks/{name}/events",
     .role = ROLE_PROVIDER,

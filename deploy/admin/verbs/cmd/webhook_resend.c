@@ -4,7 +4,7 @@
 #include "proto/base/hex.h"
 #include "storage/mailbox/pb.h"
 
-#define NO_EVENT "the webhook has no such event (see `pillarbox ctl webhook events`)"
+#define NO_EVENT PHRASE("no_webhook_event", "the webhook has no such event (see `pillarbox ctl webhook events`)")
 
 static const struct verb_param webhook_resend_params[] = {
     VERB_WEBHOOK_PARAM,

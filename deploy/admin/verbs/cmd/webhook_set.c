@@ -5,9 +5,11 @@ static enum err name_check(struct verb *v, const struct verb_param *p, const cha
 {
     (void)out;
     if (!dir_tenant_name_valid(slice_str(text))) {
-        return verb_fail(v, ERR_INVAL, p->name,
-                         "a webhook's name must consist of up to 63 characters from a-z, 0-9, '.', '_' and '-', and "
-                         "must begin with a-z or 0-9");
+        return verb_fail(
+            v, ERR_INVAL, p->name,
+            CODED("webhook.bad_name",
+                  "a webhook's name must consist of up to 63 characters from a-z, 0-9, '.', '_' and '-', and "
+                  "must begin with a-z or 0-9"));
     }
     return OK;
 }
@@ -17,9 +19,11 @@ static enum err url_check(struct verb *v, const struct verb_param *p, const char
     struct external_url url;
     (void)out;
     if (external_url_split(text, &url) != OK) {
-        return verb_fail(v, ERR_INVAL, p->name,
-                         "a webhook's URL must begin with https:// or http://, have at most 1,023 ASCII characters, "
-                         "and contain no user name, space or #");
+        return verb_fail(
+            v, ERR_INVAL, p->name,
+            CODED("webhook.url",
+                  "a webhook's URL must begin with https:// or http://, have at most 1,023 ASCII characters, "
+                  "and contain no user name, space or #"));
     }
     return OK;
 }
@@ -55,7 +59,7 @@ static enum err webhook_change(struct verb *v, const Pb__Webhook *before, const 
         op.types = types_given(v);
     }
     if (op.url[0] == '\0') {
-        return verb_refuse(v, "url", "a new webhook needs a URL");
+        return verb_refuse(v, "url", CODED("webhook.needs_url", "a new webhook needs a URL"));
     }
     if (op.types == before->types && strcmp(op.url, before->url) == 0) {
         return OK;
@@ -66,7 +70,8 @@ static enum err webhook_change(struct verb *v, const Pb__Webhook *before, const 
     enum err e = verb_webhook_write(v, before, &op);
     if (e == ERR_QUOTA) {
         verb_code(v, "webhooks_limit");
-        return verb_fail(v, e, NULL, "a cluster can have at most %d webhooks", WEBHOOKS_MAX);
+        return verb_fail(v, e, NULL, CODED("webhook.limit most", "a cluster can have at most %d webhooks"),
+                         WEBHOOKS_MAX);
     }
     return e;
 }

@@ -25,6 +25,7 @@ struct verb_value {
     size_t n;
     void (*rows)(struct verb *v, const void *of); /* calls VERB_ROW; a sink runs it by verb_rows_of */
     const void *of;
+    const struct phrase *phrase; /* In a `coded` cell: the code and arguments of `text`. May be NULL. */
 
     bool none;         /* there is no value: null, or "-" */
     const char *shown; /* stands for the value in lines and tables */
@@ -50,8 +51,9 @@ struct verb_note {
     const char *verb;    /* NULL: the text needs neither the verb's name nor a subject before it */
     const char *subject; /* may be NULL */
     struct slice text;
-    uint64_t queued; /* of verb_warn_queued */
-    uint64_t token;  /* The id that verb_warn_token was given. */
+    const struct phrase *phrase; /* It has the same text, unless that is very long. */
+    uint64_t queued;             /* of verb_warn_queued */
+    uint64_t token;              /* The id that verb_warn_token was given. */
 };
 
 /* Of long work. It is reported at its beginning, after steps, and at its end. */

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "proto/base/err.h"
+#include "proto/base/phrase.h"
 
 struct verb;
 
@@ -129,6 +130,7 @@ struct verb_cell {
     const struct verb_cell *cells; /* of a list */
     unsigned only;                 /* the forms that have it; 0: all */
     bool optional;                 /* without a value, or with an empty one, it is left out; tables show "-" */
+    bool coded;                    /* The API adds the member NAME_coded for a value that has a `phrase`. */
     const char *zero;              /* stands for 0 in lines and tables: "no limit" */
     const char *title;             /* in tables, in place of the name */
     const char *before;            /* in a row's line, in place of the tab */
@@ -141,7 +143,7 @@ struct verb_cell {
 
 struct verb_error {
     enum err err;
-    const char *text;
+    const struct phrase *phrase;
 };
 
 /* Or'ed. */
@@ -180,7 +182,7 @@ struct verb_def {
     unsigned forms; /* in which ctl prints the cells; with FORM_JSON it takes --json and --table. 0: only sentences */
 
     /* What errors mean here, for verb_report (note.h). */
-    const char *missing; /* ERR_NOTFOUND */
+    const struct phrase *missing; /* ERR_NOTFOUND */
     struct verb_error errors[VERB_ERRORS_MAX];
 
     enum err (*run)(struct verb *v);

@@ -1,30 +1,24 @@
 #include "deploy/admin/verbs/context/note.h"
 
 #include <stdarg.h>
-#include <stdio.h>
 
 #include "proto/base/mem.h"
-
-#define SHORT_BYTES 1024
 
 /* Without memory for a long text, its beginning is sent. */
 __attribute__((format(printf, 3, 0))) static void note_send(struct verb *v, struct verb_note note, const char *format,
                                                             va_list values)
 {
-    char start[SHORT_BYTES];
+    struct phrase_buf made;
     char *whole = NULL;
-    va_list again;
-    va_copy(again, values);
-    int n = vsnprintf(start, sizeof(start), format, values);
-    if (n >= SHORT_BYTES) {
-        whole = mem_alloc((size_t)n + 1);
+    note.phrase = phrase_vformat(&made, format, values);
+    note.text = slice_str(phrase_text(note.phrase));
+    if (note.text.n == PHRASE_TEXT_BYTES - 1) {
+        const size_t bytes = phrase_vprint(&(char){0}, 1, format, values) + 1;
+        whole = mem_alloc(bytes);
+        if (whole != NULL) {
+            note.text = slice_make(whole, phrase_vprint(whole, bytes, format, values));
+        }
     }
-    note.text = slice_str(start);
-    if (whole != NULL) {
-        vsnprintf(whole, (size_t)n + 1, format, again);
-        note.text = slice_str(whole);
-    }
-    va_end(again);
     v->caller->sink->note(v, &note);
     mem_free(whole);
 }
@@ -131,36 +125,38 @@ static const char *param_of(const struct verb *v, const char *text)
     return NULL;
 }
 
-static const char *error_text(const struct verb_def *def, enum err e)
+static const struct phrase *error_phrase(const struct verb_def *def, enum err e)
 {
     for (size_t i = 0; def != NULL && i < VERB_ERRORS_MAX; i++) {
         if (def->errors[i].err == e) {
-            return def->errors[i].text;
+            return def->errors[i].phrase;
         }
     }
     return NULL;
 }
 
-enum err verb_missing(struct verb *v, enum err e, const char *subject, const char *missing)
+enum err verb_missing(struct verb *v, enum err e, const char *subject, const struct phrase *missing)
 {
     if (!needs_report(v, e)) {
         return e;
     }
     if (e == ERR_NOTFOUND && missing != NULL) {
-        return verb_fail_on(v, e, param_of(v, subject), subject, "not found: %s", missing);
+        return verb_fail_on(v, e, param_of(v, subject), subject, CODED("not_found reason", "not found: %p"),
+                            NESTED(missing));
     }
     if (subject != NULL && subject[0] == '\0') {
         subject = NULL;
     }
-    if (error_text(v->def, e) != NULL) {
-        return verb_fail_on(v, e, param_of(v, subject), subject, "%s", error_text(v->def, e));
+    if (error_phrase(v->def, e) != NULL) {
+        return verb_fail_on(v, e, param_of(v, subject), subject, "%p", NESTED(error_phrase(v->def, e)));
     }
     if (e == ERR_UNSUPPORTED) {
         return verb_fail(
             v, e, NULL,
-            "not yet supported, because some node runs an older version (see `pillarbox ctl cluster status`)");
+            CODED("older_node",
+                  "not yet supported, because some node runs an older version (see `pillarbox ctl cluster status`)"));
     }
-    return verb_fail_on(v, e, NULL, subject, "%s", err_text(e));
+    return verb_fail_on(v, e, NULL, subject, "%p", NESTED_ERR(e));
 }
 
 enum err verb_report(struct verb *v, enum err e, const char *subject)
@@ -168,13 +164,22 @@ enum err verb_report(struct verb *v, enum err e, const char *subject)
     return verb_missing(v, e, subject, v->def != NULL ? v->def->missing : NULL);
 }
 
-enum err verb_fail_why(struct verb *v, enum err e, const struct buf *why)
+enum err verb_fail_coded(struct verb *v, enum err e, const char *code, const struct buf *why)
 {
-    struct slice text = slice_trim(buf_slice(why));
+    struct phrase_buf made;
+    const struct slice text = slice_trim(buf_slice(why));
     if (!needs_report(v, e) || text.n == 0) {
         return verb_missing(v, e, NULL, NULL);
     }
-    return verb_fail(v, e, NULL, "%.*s", (int)text.n, (const char *)text.p);
+    const struct verb_note note = {NOTE_FAILURE, e, .verb = v->name, .text = text,
+                                   .phrase = phrase_of_text(&made, code, text)};
+    v->caller->sink->note(v, &note);
+    return verb_fail_as(v, VERB_FAILED, e);
+}
+
+enum err verb_fail_why(struct verb *v, enum err e, const struct buf *why)
+{
+    return verb_fail_coded(v, e, "", why);
 }
 
 enum err verb_fail_quietly(struct verb *v, enum err e)

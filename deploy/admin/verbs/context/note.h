@@ -2,7 +2,9 @@
  *
  * What `run` returns decides whether the verb has failed. The functions for failures return their error, so a step ends
  * with `return verb_fail(...)`. If `run` returns an error that nobody has reported, verb_run does so by verb_report.
- * `param` is the name of the parameter at fault, or NULL. */
+ * `param` is the name of the parameter at fault, or NULL.
+ *
+ * Every format that can reach the API is CODED, or is "%p" (proto/base/phrase.h). */
 #pragma once
 
 #include "deploy/admin/verbs/context/context.h"
@@ -29,13 +31,15 @@ VERB_FORMAT(5)
 enum err verb_fail_on(struct verb *v, enum err e, const char *param, const char *subject, const char *format, ...);
 VERB_FORMAT(4) enum err verb_fail_plain(struct verb *v, enum err e, const char *param, const char *format, ...);
 
-/* These four say nothing for OK, or for the error that was reported last. So they can stand around a call. */
+/* These five say nothing for OK, or for the error that was reported last. So they can stand around a call. */
 
 /* Says what the descriptor's `missing` and `errors` have for the error, or else its usual text. subject may be NULL. */
 enum err verb_report(struct verb *v, enum err e, const char *subject);
 /* The same with another meaning of ERR_NOTFOUND. */
-enum err verb_missing(struct verb *v, enum err e, const char *subject, const char *missing);
-/* Says the reason that EXPLAIN has left, or else the error's text. */
+enum err verb_missing(struct verb *v, enum err e, const char *subject, const struct phrase *missing);
+/* Says the reason that EXPLAIN has left, or else the error's text. The code names what has failed. */
+enum err verb_fail_coded(struct verb *v, enum err e, const char *code, const struct buf *why);
+/* The same for a verb that only ctl has. */
 enum err verb_fail_why(struct verb *v, enum err e, const struct buf *why);
 /* Says nothing, since the result or an earlier note shows what is wrong. Call verb_end first if the result is whole. */
 enum err verb_fail_quietly(struct verb *v, enum err e);
@@ -49,6 +53,6 @@ enum err verb_fail_as(struct verb *v, enum verb_outcome outcome, enum err e);
 /* Gives the failure that follows a code of its own in the API: "users_limit". The text is static, and never changes. */
 void verb_code(struct verb *v, const char *code);
 
-#define VERB_NO_USER "there is no such user (see `pillarbox ctl user list`)"
-#define VERB_NO_SUCH_DOMAIN "there is no such domain (see `pillarbox ctl domain list`)"
-#define VERB_NO_DOMAIN "the domain is not hosted here yet (see `pillarbox ctl domain add`)"
+#define VERB_NO_USER PHRASE("no_user", "there is no such user (see `pillarbox ctl user list`)")
+#define VERB_NO_SUCH_DOMAIN PHRASE("no_domain", "there is no such domain (see `pillarbox ctl domain list`)")
+#define VERB_NO_DOMAIN PHRASE("domain_not_ours", "the domain is not hosted here yet (see `pillarbox ctl domain add`)")

@@ -25,7 +25,7 @@ enum err verb_next(struct verb *v, const char *cursor)
     }
     snprintf(v->next, sizeof(v->next), "%s", cursor);
     if (verb_form(v) != FORM_DATA) {
-        verb_advise(v, "more may follow with --after %s", verb_safe(&v->arena, cursor));
+        verb_advise(v, CODED("page.more cursor", "more may follow with --after %s"), verb_safe(&v->arena, cursor));
     }
     return OK;
 }

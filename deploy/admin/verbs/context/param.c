@@ -118,22 +118,23 @@ enum err verb_config(struct verb *v, struct config *out)
         reason = slice_str(err_text(e));
     }
     return verb_fail_plain(v, e, NULL,
-                           "the server's configuration cannot be read; specify the file with --config: %.*s",
+                           CODED("config.unreadable diagnosis",
+                                 "the server's configuration cannot be read; specify the file with --config: %.*s"),
                            (int)reason.n, (const char *)reason.p);
 }
 
 /* --- the checks of types --- */
 
-static enum err bad_value(struct verb *v, const struct verb_param *p, const char *text, const char *problem)
+static enum err bad_value(struct verb *v, const struct verb_param *p, const char *text, const struct phrase *problem)
 {
     if ((p->use & PARAM_STRICT) != 0) {
-        return verb_refuse(v, p->name, "'%s': %s", text, problem);
+        return verb_refuse(v, p->name, CODED("value.invalid value reason", "'%s': %p"), text, NESTED(problem));
     }
-    return verb_fail(v, ERR_INVAL, p->name, "'%s': %s", text, problem);
+    return verb_fail(v, ERR_INVAL, p->name, CODED("value.invalid value reason", "'%s': %p"), text, NESTED(problem));
 }
 
 /* NULL: there is none. */
-static const char *name_problem(const struct verb_param *p, const char *text)
+static const struct phrase *name_problem(const struct verb_param *p, const char *text)
 {
     const bool is_new = p->type == PARAM_NEW_ADDRESS || p->type == PARAM_NEW_DOMAIN;
     const enum domain_syntax syntax = is_new ? DOMAIN_HOSTED : DOMAIN_STORED;
@@ -148,7 +149,7 @@ static const char *name_problem(const struct verb_param *p, const char *text)
 
 static enum err name_check(struct verb *v, const struct verb_param *p, const char *text)
 {
-    const char *problem = name_problem(p, text);
+    const struct phrase *problem = name_problem(p, text);
     if (problem == NULL) {
         return OK;
     }
@@ -164,14 +165,14 @@ static enum err choice_check(struct verb *v, const struct verb_param *p, const c
             return OK;
         }
     }
-    return verb_misuse(v, p->name, "the value must be one of %s", p->choices);
+    return verb_misuse(v, p->name, CODED("value.choice choices", "the value must be one of %s"), p->choices);
 }
 
 static enum err bool_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
 {
     *out = strcmp(text, "yes") == 0 || strcmp(text, "true") == 0;
     if (*out == 0 && strcmp(text, "no") != 0 && strcmp(text, "false") != 0) {
-        return verb_misuse(v, p->name, "the value must be yes or no");
+        return verb_misuse(v, p->name, CODED("value.yes_no", "the value must be yes or no"));
     }
     return OK;
 }
@@ -180,7 +181,9 @@ static enum err number_check(struct verb *v, const struct verb_param *p, const c
 {
     const uint64_t max = p->max != 0 ? p->max : UINT64_MAX;
     if (slice_u64(slice_str(text), out) != OK || *out < p->min || *out > max) {
-        return verb_misuse(v, p->name, "the value must be a number from %" PRIu64 " to %" PRIu64, p->min, max);
+        return verb_misuse(v, p->name,
+                           CODED("value.range least most", "the value must be a number from %" PRIu64 " to %" PRIu64),
+                           p->min, max);
     }
     return OK;
 }
@@ -189,7 +192,8 @@ static enum err time_check(struct verb *v, const struct verb_param *p, const cha
 {
     SCOPED_BUF(why, WHY_BYTES_MAX);
     if (local_time_parse(text, clock_wall_ms(clock_system()), out_ms, &why) != OK) {
-        return verb_refuse(v, p->name, "%.*s", (int)why.len, (const char *)buf_slice(&why).p);
+        struct phrase_buf said;
+        return verb_refuse(v, p->name, "%p", NESTED(phrase_of_text(&said, "value.time", buf_slice(&why))));
     }
     return OK;
 }
@@ -199,7 +203,7 @@ enum err verb_type_check(struct verb *v, const struct verb_param *p, const char 
     switch (p->type) {
     case PARAM_WORD:
         if (text[0] == '\0') {
-            return verb_misuse(v, p->name, "the value must not be empty");
+            return verb_misuse(v, p->name, CODED("value.empty", "the value must not be empty"));
         }
         break;
     case PARAM_CHOICE:
@@ -215,7 +219,7 @@ enum err verb_type_check(struct verb *v, const struct verb_param *p, const char 
         break;
     case PARAM_DURATION:
         if (config_ms_parse(text, out_number) != OK) {
-            return verb_misuse(v, p->name, "the value must be a duration, such as 7d");
+            return verb_misuse(v, p->name, CODED("value.duration", "the value must be a duration, such as 7d"));
         }
         break;
     case PARAM_TIME:
@@ -244,16 +248,17 @@ static enum err arg_take(struct verb *v, struct arena *arena, const struct verb_
 {
     const struct verb_param *p = verb_param_find(v->def, arg->name);
     if (p == NULL || (p->type == PARAM_SECRET && (p->use & PARAM_OPTION) == 0)) {
-        return verb_misuse(v, arg->name, "there is no such parameter");
+        return verb_misuse(v, arg->name, CODED("value.unknown_parameter", "there is no such parameter"));
     }
     if (verb_param_is_flag(p) != (arg->text == NULL)) {
-        return verb_misuse(v, p->name, "a flag must not have a value, and any other parameter must have one");
+        return verb_misuse(v, p->name,
+                           CODED("value.flag", "a flag must not have a value, and any other parameter must have one"));
     }
     struct verb_given *given = &v->given[p - v->def->params];
     struct verb_texts *texts = &given->texts;
     const bool repeated = (p->use & PARAM_REPEATED) != 0;
     if (texts->n > 0 && !repeated) {
-        return verb_misuse(v, p->name, "this field must not be given twice");
+        return verb_misuse(v, p->name, CODED("value.twice", "this field must not be given twice"));
     }
     if ((p->use & PARAM_NULLABLE) != 0 && arg->text != NULL && arg->text[0] == '\0') {
         given->cleared = true;
@@ -283,16 +288,18 @@ static enum err use_check(struct verb *v, const struct verb_param *p)
     const bool given = verb_given(v, p->name);
     const bool cleared = verb_cleared(v, p->name);
     if (given && cleared) {
-        return verb_misuse(v, p->name, "an empty value cannot be combined with other values");
+        return verb_misuse(v, p->name,
+                           CODED("value.empty_among_others", "an empty value cannot be combined with other values"));
     }
     if (!given && !cleared && (p->use & PARAM_REQUIRED) != 0 && !any_given(v, p->excludes)) {
-        return verb_misuse(v, p->name, "this field is required");
+        return verb_misuse(v, p->name, CODED("value.missing", "this field is required"));
     }
     if (given && any_given(v, p->excludes)) {
-        return verb_misuse(v, p->name, "this field cannot be combined with %s", p->excludes);
+        return verb_misuse(v, p->name, CODED("value.excludes others", "this field cannot be combined with %s"),
+                           p->excludes);
     }
     if (given && p->needs != NULL && !any_given(v, p->needs)) {
-        return verb_misuse(v, p->name, "this field also requires %s", p->needs);
+        return verb_misuse(v, p->name, CODED("value.needs others", "this field also requires %s"), p->needs);
     }
     return OK;
 }

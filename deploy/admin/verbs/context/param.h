@@ -37,7 +37,7 @@ static inline const char *verb_member_name(const struct verb_param *p)
 
 /* The secret lies in the arena. Reports its failure. */
 MUST_CHECK enum err verb_secret(struct verb *v, const char *name, struct slice *out);
-/* Appends the bytes of an input. ERR_LIMIT: `out` is full. The reason goes to why, for verb_fail_why. */
+/* Appends the bytes of an input. ERR_LIMIT: `out` is full. The reason goes to why, for verb_fail_coded. */
 MUST_CHECK enum err verb_read(struct verb *v, const char *name, struct buf *out, struct buf *why);
 /* What messages call an input: "stdin" for "-". */
 const char *verb_input_label(const struct verb *v, const char *name);
@@ -48,7 +48,8 @@ MUST_CHECK enum err verb_config(struct verb *v, struct config *out);
  * type and its limits. Says what is wrong. */
 MUST_CHECK enum err verb_type_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out_number);
 
-#define VERB_BAD_SIZE "a size must be a whole number of bytes, KiB, MiB, GiB or TiB, such as 5GiB or 1536MiB"
+#define VERB_BAD_SIZE                                                                                                  \
+    PHRASE("value.size", "a size must be a whole number of bytes, KiB, MiB, GiB or TiB, such as 5GiB or 1536MiB")
 
 /* For verb_run: the first fills v->given from v->args, in the arena, and the second checks all. */
 MUST_CHECK enum err verb_params_take(struct verb *v, struct arena *arena);

@@ -44,11 +44,11 @@ enum err verb_precondition(struct verb *v, bool exists, uint64_t version)
     }
     if (c->if_match != NULL && !(exists && etag_is_listed(c->if_match, version))) {
         verb_code(v, "precondition_failed");
-        return verb_fail(v, ERR_STALE, NULL, "the entry has changed since it was read");
+        return verb_fail(v, ERR_STALE, NULL, CODED("changed", "the entry has changed since it was read"));
     }
     if (c->if_none_match != NULL && exists && etag_is_listed(c->if_none_match, version)) {
         verb_code(v, "precondition_failed");
-        return verb_fail(v, ERR_STALE, NULL, "an entry with this name exists already");
+        return verb_fail(v, ERR_STALE, NULL, CODED("exists", "an entry with this name exists already"));
     }
     return OK;
 }

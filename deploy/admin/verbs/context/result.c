@@ -37,7 +37,8 @@ static bool fits_type(const struct verb_value *x, enum verb_cell_type type)
     return (x->text == NULL || type == CELL_TEXT) && (x->texts == NULL || type == CELL_TEXTS) &&
            (x->number == 0 || type == CELL_NUMBER || type == CELL_BYTES || type == CELL_TIME_MS) &&
            (x->numbers == NULL || type == CELL_NUMBERS) && (!x->flag || type == CELL_BOOL) &&
-           (x->seconds == 0 || type == CELL_TIME) && (x->rows != NULL) == (type == CELL_LIST);
+           (x->phrase == NULL || x->cell->coded) && (x->seconds == 0 || type == CELL_TIME) &&
+           (x->rows != NULL) == (type == CELL_LIST);
 }
 
 /* Gives each value its cell, and keeps those that the caller's form has. Returns their number. */

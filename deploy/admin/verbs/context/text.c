@@ -37,6 +37,20 @@ const char *verb_safe(struct arena *arena, const char *text)
     return safe;
 }
 
+const struct phrase *verb_safe_phrase(struct arena *arena, const struct phrase *p)
+{
+    const struct slice bytes = phrase_bytes(p);
+    char *safe = arena_alloc(arena, bytes.n);
+    if (safe == NULL) {
+        return phrase_of_error(ERR_NOMEM);
+    }
+    char *end = safe;
+    for (size_t at = 0; at < bytes.n; at += strlen(phrase_text(p) + at) + 1) {
+        end = stpcpy(end, verb_safe(arena, phrase_text(p) + at)) + 1;
+    }
+    return (const struct phrase *)safe;
+}
+
 const char *verb_option_name(const char *param, char out[64])
 {
     snprintf(out, 64, "--%s", param);

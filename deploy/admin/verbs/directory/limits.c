@@ -12,31 +12,33 @@ static enum err quota_refuse(struct verb *v, const char *name, const Pb__Tenant 
 {
     char limit[VERB_SIZE_TEXT_BYTES];
     char left[VERB_SIZE_TEXT_BYTES];
-    const char *fault = "a quota is missing or too large";
+    const struct phrase *fault = PHRASE("limit.quota_bad", "a quota is missing or too large");
     if (wanted_bytes != NULL && *wanted_bytes == 0) {
-        fault = "each user needs a quota";
+        fault = PHRASE("limit.quota_needed", "each user needs a quota");
     } else if (wanted_bytes != NULL) {
-        fault = "the quota is too large";
+        fault = PHRASE("limit.quota_large", "the quota is too large");
     }
     const uint64_t all = t->limits->quota_bytes;
     verb_code(v, "quota_limit");
-    return verb_fail_on(v, ERR_LIMIT, NULL, name, "%s: the tenant's users share %s, of which %s is still unassigned",
-                        fault, verb_size_text(all, limit),
-                        verb_size_text(all - u64_min(all, t->counts->quota_bytes), left));
+    return verb_fail_on(
+        v, ERR_LIMIT, NULL, name,
+        CODED("limit.shared reason all left", "%p: the tenant's users share %s, of which %s is still unassigned"),
+        NESTED(fault), verb_size_text(all, limit), verb_size_text(all - u64_min(all, t->counts->quota_bytes), left));
 }
 
 enum err verb_room_require(struct verb *v, enum dir_measure measure, const Pb__Tenant *t, uint64_t more)
 {
     const struct {
         const char *code;
-        const char *what;
+        const struct phrase *what;
         uint64_t count;
         uint64_t limit;
     } all[DIR_LIMITS] = {
-        [DIR_DOMAINS] = {"domains_limit", "domains", t->counts->domains, t->limits->domains},
-        [DIR_USERS] = {"users_limit", "users", t->counts->users, t->limits->users},
-        [DIR_ALIASES] = {"aliases_limit", "aliases", t->counts->aliases, t->limits->aliases},
-        [DIR_QUOTA_BYTES] = {"quota_limit", "quota", t->counts->quota_bytes, t->limits->quota_bytes},
+        [DIR_DOMAINS] = {"domains_limit", PHRASE("limit.domains", "domains"), t->counts->domains, t->limits->domains},
+        [DIR_USERS] = {"users_limit", PHRASE("limit.users", "users"), t->counts->users, t->limits->users},
+        [DIR_ALIASES] = {"aliases_limit", PHRASE("limit.aliases", "aliases"), t->counts->aliases, t->limits->aliases},
+        [DIR_QUOTA_BYTES] = {"quota_limit", PHRASE("limit.quota", "quota"), t->counts->quota_bytes,
+                             t->limits->quota_bytes},
     };
     const uint64_t count = all[measure].count;
     const uint64_t limit = all[measure].limit;
@@ -47,14 +49,16 @@ enum err verb_room_require(struct verb *v, enum dir_measure measure, const Pb__T
     if (measure == DIR_QUOTA_BYTES) {
         char sizes[3][VERB_SIZE_TEXT_BYTES];
         return verb_fail(v, ERR_LIMIT, NULL,
-                         "the tenant's limit of %s is %s; the tenant has %s, and this change needs %s more",
-                         all[measure].what, verb_size_text(limit, sizes[0]), verb_size_text(count, sizes[1]),
+                         CODED("limit.counted reason limit used more",
+                               "the tenant's limit of %p is %s; the tenant has %s, and this change needs %s more"),
+                         NESTED(all[measure].what), verb_size_text(limit, sizes[0]), verb_size_text(count, sizes[1]),
                          verb_size_text(more, sizes[2]));
     }
     return verb_fail(v, ERR_LIMIT, NULL,
-                     "the tenant's limit of %s is %" PRIu64 "; the tenant has %" PRIu64
-                     ", and this change needs %" PRIu64 " more",
-                     all[measure].what, limit, count, more);
+                     CODED("limit.counted reason limit used more",
+                           "the tenant's limit of %p is %" PRIu64 "; the tenant has %" PRIu64
+                           ", and this change needs %" PRIu64 " more"),
+                     NESTED(all[measure].what), limit, count, more);
 }
 
 enum err verb_tenant_refusal(struct verb *v, enum err e, const char *name, struct verb_growth growth)
@@ -66,13 +70,14 @@ enum err verb_tenant_refusal(struct verb *v, enum err e, const char *name, struc
     }
     TRY(verb_domain_owner(v, name, &domain));
     if (domain->tenant == 0) { /* the sum of the domain's quotas would overflow */
-        return verb_fail_on(v, ERR_LIMIT, NULL, name, "the quota is too large");
+        return verb_fail_on(v, ERR_LIMIT, NULL, name, CODED("limit.quota_large", "the quota is too large"));
     }
     TRY(verb_tenant_by_id(v, domain->tenant, &tenant));
     TRY(verb_room_require(v, DIR_USERS, tenant, growth.users));
     TRY(verb_room_require(v, DIR_ALIASES, tenant, growth.aliases));
     if (tenant->limits->quota_bytes == 0) { /* there is room again by now, or a batch had several tenants' names */
-        return verb_fail_on(v, ERR_LIMIT, NULL, name, "one of the tenant's limits was reached");
+        return verb_fail_on(v, ERR_LIMIT, NULL, name,
+                            CODED("limit.was_reached", "one of the tenant's limits was reached"));
     }
     return quota_refuse(v, name, tenant, growth.quota_bytes);
 }

@@ -117,12 +117,14 @@ enum err verb_account_find(struct verb *v, const char *address, const Pb__Resolv
 enum err verb_user_find(struct verb *v, const char *address, const Pb__ResolvedTarget **out)
 {
     const Pb__ReadResolveResult *r;
-    char why[600] = VERB_NO_USER;
+    const struct phrase *why = VERB_NO_USER;
     enum err e = verb_account_find(v, address, out);
     if (e == ERR_NOTFOUND && verb_resolve(v, address, &r) == OK && r->n_targets > 0 && r->targets[0]->account != 0 &&
         !verb_is_scoped(v)) {
-        snprintf(why, sizeof(why), "this is not a user's own address, but an address that leads to %s",
-                 r->targets[0]->name);
+        why = phrase_new(
+            &v->arena,
+            CODED("address.is_alias target", "this is not a user's own address, but an address that leads to %s"),
+            r->targets[0]->name);
     }
     return verb_missing(v, e, address, why);
 }

@@ -60,5 +60,6 @@ static inline void verb_carrying_end(const struct verb_carrying *carrying)
 /* For a descriptor's `errors`. */
 #define VERB_SETTING_TOO_LARGE                                                                                         \
     {                                                                                                                  \
-        ERR_LIMIT, "the stored value of this setting would be larger than the limit of 64 KiB"                         \
+        ERR_LIMIT,                                                                                                     \
+            PHRASE("setting.large", "the stored value of this setting would be larger than the limit of 64 KiB")       \
     }

@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "proto/message/mail_address.h"
 
-#define NO_SUCH_OWNER "there is no such user or domain"
+#define NO_SUCH_OWNER PHRASE("no_user_or_domain", "there is no such user or domain")
 
 static enum err setting_owner_look_up(struct verb *v, const char *name, struct verb_setting_owner *out)
 {
@@ -23,7 +23,7 @@ static enum err setting_owner_look_up(struct verb *v, const char *name, struct v
 enum err verb_setting_owner_find(struct verb *v, const char *param, const char *name, struct verb_setting_owner *out)
 {
     if (name[0] == '-') {
-        return verb_misuse(v, param, "the name must not begin with a dash");
+        return verb_misuse(v, param, CODED("source.name_dash", "the name must not begin with a dash"));
     }
     return verb_missing(v, setting_owner_look_up(v, name, out), name, NO_SUCH_OWNER);
 }

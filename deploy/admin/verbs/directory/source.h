@@ -4,7 +4,7 @@
 #include "deploy/admin/verbs/calls/call.h"
 #include "frontend/source/source.h"
 
-#define VERB_NO_SOURCE "there is no such source (see `pillarbox ctl source list`)"
+#define VERB_NO_SOURCE PHRASE("no_source", "there is no such source (see `pillarbox ctl source list`)")
 
 /* As options have them, in the order of their values in Pb__Source. */
 #define VERB_SOURCE_TLS_WORDS "verify|require|may|off"

@@ -7,7 +7,7 @@
 #include "proto/schema/tenant.pb-c.h"
 #include "storage/directory/pending.h"
 
-#define VERB_NO_TENANT "there is no such tenant (see `pillarbox ctl tenant list`)"
+#define VERB_NO_TENANT PHRASE("no_tenant", "there is no such tenant (see `pillarbox ctl tenant list`)")
 
 /* A tenant always has `limits` and `counts`. ERR_NOTFOUND, also for what cannot be a tenant's name. */
 MUST_CHECK enum err verb_tenant_get(struct verb *v, const char *name, const Pb__Tenant **out);

@@ -4,7 +4,9 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/domains/dkim.h"
 
-#define WITHOUT_KEYS "%s was added without DKIM keys (%s); create them later with `pillarbox ctl dkim rotate`"
+#define WITHOUT_KEYS                                                                                                   \
+    CODED("domain.without_keys domain reason",                                                                         \
+          "%s was added without DKIM keys (%p); create them later with `pillarbox ctl dkim rotate`")
 
 static enum err domain_store(struct verb *v, const char *domain, bool *out_new)
 {
@@ -47,9 +49,9 @@ enum err verb_domain_first_keys(struct verb *v, const char *domain)
         e = verb_dkim_change(v, &d, first_keys, NULL);
     }
     if (e == ERR_UNSUPPORTED) {
-        verb_warn_plain(v, WITHOUT_KEYS, domain, "some node runs an older version");
+        verb_warn_plain(v, WITHOUT_KEYS, domain, NESTED(PHRASE("older_version", "some node runs an older version")));
     } else if (e != OK) {
-        return verb_fail_plain(v, e, NULL, WITHOUT_KEYS, domain, err_text(e));
+        return verb_fail_plain(v, e, NULL, WITHOUT_KEYS, domain, NESTED_ERR(e));
     }
     return OK;
 }

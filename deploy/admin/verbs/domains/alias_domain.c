@@ -26,8 +26,9 @@ static enum err chain_check(struct verb *v, const struct aliasing *a)
         TRY(e);
     }
     verb_code(v, "alias_loop");
-    return verb_fail_on(v, ERR_EXISTS, "domain", a->domain,
-                        "the alias domain would lead back to itself, or through too many alias domains");
+    return verb_fail_on(
+        v, ERR_EXISTS, "domain", a->domain,
+        CODED("domain.alias_loop", "the alias domain would lead back to itself, or through too many alias domains"));
 }
 
 static enum err aliasing_check(struct verb *v, const struct aliasing *a, const struct verb_targets *old)
@@ -36,7 +37,8 @@ static enum err aliasing_check(struct verb *v, const struct aliasing *a, const s
         verb_code(v, "has_catch_all");
         return verb_fail_on(
             v, ERR_EXISTS, "domain", a->domain,
-            "the domain has a catch-all; remove the catch-all first (`pillarbox ctl alias remove @DOMAIN`)");
+            CODED("domain.has_catch_all",
+                  "the domain has a catch-all; remove the catch-all first (`pillarbox ctl alias remove @DOMAIN`)"));
     }
     return chain_check(v, a);
 }
@@ -53,7 +55,8 @@ static enum err alias_edit(struct verb *v, const struct verb_targets *old, struc
 {
     const struct aliasing *a = user;
     if (a->target == NULL && verb_targets_domain(old) == NULL) {
-        return verb_fail_on(v, ERR_INVAL, "domain", a->domain, "the domain is not an alias domain");
+        return verb_fail_on(v, ERR_INVAL, "domain", a->domain,
+                            CODED("domain.no_alias", "the domain is not an alias domain"));
     }
     if (a->target == NULL) {
         return OK;

@@ -48,7 +48,8 @@ static enum err domain_read(struct verb *v, const char *domain, struct verb_dkim
     Pb__Setting *setting = NULL;
     TRY(verb_domain_find(v, domain, &d->stored));
     if (verb_dns_name(v, d->stored, &d->domain) != OK) {
-        return verb_fail_on(v, ERR_INVAL, "domain", d->stored, "the domain is not a valid DNS name");
+        return verb_fail_on(v, ERR_INVAL, "domain", d->stored,
+                            CODED("dkim.bad_domain", "the domain is not a valid DNS name"));
     }
     enum err e = verb_setting_get(v, PB__SETTING_KIND__SETTING_DKIM, d->stored, &setting);
     if (e != ERR_UNSUPPORTED) { /* an older node has no keys */
@@ -103,8 +104,10 @@ enum err verb_dkim_find(struct verb *v, struct verb_dkim *d, const char *selecto
 {
     *out = dkim_ring_find(&d->ring, selector);
     if (*out == NULL) {
-        return verb_fail_on(v, ERR_NOTFOUND, "selector", d->stored,
-                            "no key has this selector among the domain's DKIM keys (see `pillarbox ctl dkim list`)");
+        return verb_fail_on(
+            v, ERR_NOTFOUND, "selector", d->stored,
+            CODED("no_dkim_key",
+                  "no key has this selector among the domain's DKIM keys (see `pillarbox ctl dkim list`)"));
     }
     return OK;
 }
@@ -144,7 +147,10 @@ enum err verb_dkim_generate(struct verb *v, struct verb_dkim *d)
 enum err verb_dkim_pending_rows(struct verb *v, const struct verb_dkim *d)
 {
     if (dkim_ring_count(&d->ring, DKIM_PENDING, d->now_s) > 0) {
-        verb_say(v, "; When DNS has these records, `pillarbox ctl dkim activate %s` lets the keys sign.", d->domain);
+        verb_say(v,
+                 CODED("dkim.activate_advice _",
+                       "; When DNS has these records, `pillarbox ctl dkim activate %s` lets the keys sign."),
+                 d->domain);
     }
     for (size_t i = 0; i < d->ring.n_keys; i++) {
         struct zone_record r;

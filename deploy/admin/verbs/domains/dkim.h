@@ -11,9 +11,9 @@
 /* For a descriptor's `errors`. */
 #define VERB_DKIM_ERRORS \
     {ERR_NOTFOUND, VERB_NO_SUCH_DOMAIN}, \
-    {ERR_EXISTS, "another key has this selector (see `pillarbox ctl dkim list`)"}, \
-    {ERR_LIMIT, "the domain has too many keys: its DKIM keys together would exceed 64 KiB " \
-                "(see `pillarbox ctl dkim remove`)"}
+    {ERR_EXISTS, PHRASE("dkim.selector_taken", "another key has this selector (see `pillarbox ctl dkim list`)")}, \
+    {ERR_LIMIT, PHRASE("dkim.limit", "the domain has too many keys: its DKIM keys together would exceed 64 KiB " \
+                "(see `pillarbox ctl dkim remove`)")}
 // clang-format on
 
 struct verb_dkim {

@@ -18,9 +18,10 @@ enum err verb_external_url_check(struct verb *v, const struct verb_param *p, con
     char option[64];
     *out_number = 0;
     if (external_url_parse(text, &url) != OK) {
-        return verb_fail(v, ERR_INVAL, p->name,
-                         "%s must be a URL with https://, or with http:// and a loopback address",
-                         verb_option_name(p->name, option));
+        return verb_fail(
+            v, ERR_INVAL, p->name,
+            CODED("value.https_url option", "%s must be a URL with https://, or with http:// and a loopback address"),
+            verb_option_name(p->name, option));
     }
     return OK;
 }
@@ -33,8 +34,8 @@ enum err verb_external_secret_read(struct verb *v, const char *param, char **io)
     if (!verb_given(v, param)) {
         return OK;
     }
-    TRY(verb_fail_why(v, verb_read(v, param, &file, &why), &why));
-    TRY(verb_fail_why(v, password_file_trim(verb_input_label(v, param), &file, &why), &why));
+    TRY(verb_fail_coded(v, verb_read(v, param, &file, &why), "input.unreadable", &why));
+    TRY(verb_fail_coded(v, password_file_trim(verb_input_label(v, param), &file, &why), "input.bad_password", &why));
     *io = arena_slice_str(&v->arena, buf_slice(&file));
     TRY_ALLOC(*io);
     return OK;
@@ -48,8 +49,8 @@ enum err verb_external_authorities_read(struct verb *v, ProtobufCBinaryData *io)
     if (!verb_given(v, "ca_file")) {
         return OK;
     }
-    TRY(verb_fail_why(v, verb_read(v, "ca_file", &pem, &why), &why));
-    TRY(verb_fail_why(v, tls_client_new_trusting(buf_slice(&pem), &client, &why), &why));
+    TRY(verb_fail_coded(v, verb_read(v, "ca_file", &pem, &why), "input.unreadable", &why));
+    TRY(verb_fail_coded(v, tls_client_new_trusting(buf_slice(&pem), &client, &why), "input.bad_authorities", &why));
     tls_client_free(client);
     *io = (ProtobufCBinaryData){pem.len, arena_dup(&v->arena, buf_slice(&pem).p, pem.len)};
     TRY_ALLOC(io->data);

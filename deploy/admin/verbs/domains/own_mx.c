@@ -24,8 +24,8 @@ enum err verb_own_mx_read(struct verb *v, const struct config *config, struct ar
     struct zone_hosts mx;
     struct verb_own_mx own = {.n = 0};
     SCOPED_BUF(why, WHY_BYTES_MAX);
-    TRY(verb_fail_why(v, verb_public_get(v, config, &profile, &why), &why));
-    TRY(verb_fail_why(v, zone_mx_parse(profile.mx.text, &v->arena, &mx, &why), &why));
+    TRY(verb_fail_coded(v, verb_public_get(v, config, &profile, &why), "public.unreadable", &why));
+    TRY(verb_fail_coded(v, zone_mx_parse(profile.mx.text, &v->arena, &mx, &why), "public.bad_mx", &why));
     for (size_t i = 0; i < mx.n; i++) {
         TRY(own_mx_add(&own, mx.list[i], texts));
     }

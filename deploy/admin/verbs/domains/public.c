@@ -34,8 +34,8 @@ enum err verb_public_settings(struct verb *v, struct autoconfig_settings *out)
     SCOPED(config_fini) struct config config = {0};
     SCOPED_BUF(why, WHY_BYTES_MAX);
     TRY(verb_config(v, &config));
-    TRY(verb_fail_why(v, verb_public_get(v, &config, &values, &why), &why));
-    TRY(verb_fail_why(v, public_settings(&values, &config, &v->arena, out, &why), &why));
+    TRY(verb_fail_coded(v, verb_public_get(v, &config, &values, &why), "public.unreadable", &why));
+    TRY(verb_fail_coded(v, public_settings(&values, &config, &v->arena, out, &why), "public.invalid", &why));
     out->host = arena_strdup(&v->arena, out->host); /* it may be the configuration's */
     TRY_ALLOC(out->host);
     return OK;

@@ -18,9 +18,10 @@ const struct verb_cell verb_zone_cells[] = {
     {"name", CELL_TEXT, "Owner name of the DNS record."},
     {"type", CELL_TEXT, "Type of the DNS record."},
     {"value", CELL_TEXT, "Data of the DNS record. Has no value if there is no record to publish."},
-    {"note", CELL_TEXT, "Advice about the DNS record, or the reason why there is no record to publish."},
+    {"note", CELL_TEXT, "Advice about the DNS record, or the reason why there is no record to publish.", .coded = true},
     {"status", CELL_TEXT, "After a DNS check: how the published record compares with the expected one."},
-    {"reason", CELL_TEXT, "After a DNS check: what is wrong with the published record, or a remark about it."},
+    {"reason", CELL_TEXT, "After a DNS check: what is wrong with the published record, or a remark about it.",
+     .coded = true},
     {"published", CELL_TEXT,
      "After a DNS check: the data that DNS currently returns. It is filled in only for a wrong record and for the "
      "DMARC record, and is empty otherwise.",
@@ -63,7 +64,7 @@ enum err verb_zone_say(struct verb *v, const struct zone_record *r)
 {
     const char *data = verb_text_of(&v->arena, data_describe, r);
     TRY_ALLOC(data);
-    verb_say(v, "%s. IN %s %s", r->name, zone_type_name(r->type), data);
+    verb_say(v, CODED("dns.record name type data", "%s. IN %s %s"), r->name, zone_type_name(r->type), data);
     return OK;
 }
 
@@ -84,15 +85,17 @@ void verb_zone_row(struct verb *v, const struct zone_record *r, const struct zon
     }
     char summary[ZONE_SUMMARY_BYTES];
     char worded[3][VERB_WORDING_BYTES];
-    struct verb_value row[9] = {{"purpose", .text = zone_purpose_name(r->purpose)},
-                                {"name", .text = or_empty(r->name)},
-                                {"type", .text = zone_type_name(r->type)},
-                                {"value", .text = value},
-                                {"note", .text = verb_wording(v, or_empty(r->note), worded[0])}};
+    struct verb_value row[9] = {
+        {"purpose", .text = zone_purpose_name(r->purpose)},
+        {"name", .text = or_empty(r->name)},
+        {"type", .text = zone_type_name(r->type)},
+        {"value", .text = value},
+        {"note", .text = verb_wording(v, or_empty(phrase_text(r->note)), worded[0]), .phrase = r->note}};
     size_t n = 5;
     if (verdict != NULL) {
+        const struct phrase *why = phrase_in(&verdict->why);
         row[n++] = (struct verb_value){"status", .text = zone_status_name(verdict->status)};
-        row[n++] = (struct verb_value){"reason", .text = verb_wording(v, verdict->why, worded[1])};
+        row[n++] = (struct verb_value){"reason", .text = verb_wording(v, phrase_text(why), worded[1]), .phrase = why};
         row[n++] = (struct verb_value){"published", .text = verdict->published};
     }
     row[n++] = (struct verb_value){"summary", .text = verb_wording(v, zone_summary(r, verdict, summary), worded[2])};
@@ -130,7 +133,8 @@ enum err verb_zone_dns_open(struct verb *v, const struct config *config, struct 
     if (e != OK) {
         const struct slice text = why.len > 0 ? buf_slice(&why) : slice_str(err_text(e));
         mem_free(r);
-        return verb_fail_plain(v, e, NULL, "DNS: %.*s", (int)text.n, (const char *)text.p);
+        return verb_fail_plain(v, e, NULL, CODED("dns.failure diagnosis", "DNS: %.*s"), (int)text.n,
+                               (const char *)text.p);
     }
     *out = (struct zone_dns){.lookup = resolver_lookup, .user = r, .arena = &v->arena};
     return OK;

@@ -53,10 +53,12 @@ enum err verb_autoexpunge_age_check(struct verb *v, const struct verb_param *p, 
     }
     TRY(verb_type_check(v, &duration, text, out_ms));
     if (*out_ms < AUTOEXPUNGE_AGE_MS_MIN || *out_ms > AUTOEXPUNGE_AGE_MS_MAX) {
-        return verb_refuse(v, p->name, "the age must be `never`, or a duration of up to 100 years such as 30d");
+        return verb_refuse(
+            v, p->name,
+            CODED("autoexpunge.bad_age", "the age must be `never`, or a duration of up to 100 years such as 30d"));
     }
     if (*out_ms < DAY_MS && verb_is_scoped(v)) {
-        return verb_refuse(v, p->name, "the age must be at least one day");
+        return verb_refuse(v, p->name, CODED("autoexpunge.short_age", "the age must be at least one day"));
     }
     return OK;
 }
@@ -67,10 +69,11 @@ enum err verb_autoexpunge_owner(struct verb *v, struct verb_setting_owner *out)
         return verb_setting_owner(v, out);
     }
     if (verb_is_scoped(v)) {
-        return verb_fail(v, ERR_PERM, NULL, "the rules for all users require the provider role");
+        return verb_fail(v, ERR_PERM, NULL,
+                         CODED("autoexpunge.all_role", "the rules for all users require the provider role"));
     }
     if (!verb_given(v, "all") && verb_form(v) != FORM_DATA) {
-        return verb_misuse(v, "domain", "name a user or a domain, or give --all");
+        return verb_misuse(v, "domain", CODED("autoexpunge.no_owner", "name a user or a domain, or give --all"));
     }
     return verb_setting_owner_find(v, "all", VERB_CLUSTER_NAME, out);
 }
@@ -288,8 +291,9 @@ static enum err autoexpunge_edit(struct verb *v, Pb__OpSettingSet *op, void *use
             continue;
         }
         if (e->edits->list[i].use == SPECIAL_USE_NONE && !e->may_name_mailboxes) {
-            return verb_fail(v, ERR_PERM, verb_given(v, "mailbox") ? "mailbox" : "mailboxes",
-                             "only a tenant's administrator can name a folder in a domain's rule");
+            return verb_fail(
+                v, ERR_PERM, verb_given(v, "mailbox") ? "mailbox" : "mailboxes",
+                CODED("autoexpunge.folder_role", "only a tenant's administrator can name a folder in a domain's rule"));
         }
         changed = true;
     }
@@ -297,7 +301,8 @@ static enum err autoexpunge_edit(struct verb *v, Pb__OpSettingSet *op, void *use
         return ERR_EXISTS;
     }
     if (e->value.n_rules > AUTOEXPUNGE_RULES_MAX) {
-        return verb_fail(v, ERR_LIMIT, "mailbox", "a user or a domain can have at most %d rules",
+        return verb_fail(v, ERR_LIMIT, "mailbox",
+                         CODED("autoexpunge.limit most", "a user or a domain can have at most %d rules"),
                          AUTOEXPUNGE_RULES_MAX);
     }
     verb_audit(v, op->setting->name, autoexpunge_rules_words(v, old), autoexpunge_rules_words(v, &e->value));

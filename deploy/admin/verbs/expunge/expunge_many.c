@@ -243,9 +243,11 @@ static enum err expunge_only_match(struct verb *v, struct expunge_job *job)
     TRY(expunge_visit_all(v, job));
     if (job->messages.n > 1) {
         verb_code(v, "several_messages");
-        return verb_refuse(v, "id",
-                           "several different messages match, so nothing was removed; list them with --dry-run, and "
-                           "then choose with --id, or give --all-matches");
+        return verb_refuse(
+            v, "id",
+            CODED("expunge.several",
+                  "several different messages match, so nothing was removed; list them with --dry-run, and "
+                  "then choose with --id, or give --all-matches"));
     }
     job->filter.dry_run = false;
     job->filter.found = NULL;
@@ -515,7 +517,9 @@ static void expunge_omissions_give(struct verb *v, const struct expunge_job *job
     }
     if (job->messages.unlisted > 0) {
         VERB_FIELDS(v, {"unlisted", .number = job->messages.unlisted});
-        verb_warn(v, "only %d different messages are listed, and %" PRIu64 " copies of others are not",
+        verb_warn(v,
+                  CODED("expunge.unlisted most copies",
+                        "only %d different messages are listed, and %" PRIu64 " copies of others are not"),
                   EXPUNGE_MESSAGES_MAX, job->messages.unlisted);
     }
 }

@@ -160,11 +160,13 @@ enum err expunge_messages_choose(struct verb *v, struct expunge_messages *m)
 {
     const struct verb_texts ids = verb_texts(v, "id");
     if (ids.n > EXPUNGE_MESSAGES_MAX) {
-        return verb_refuse(v, "id", "at most %d messages can be chosen at a time", EXPUNGE_MESSAGES_MAX);
+        return verb_refuse(v, "id", CODED("expunge.many_ids most", "at most %d messages can be chosen at a time"),
+                           EXPUNGE_MESSAGES_MAX);
     }
     for (; m->n < ids.n; m->n++) {
         if (!expunge_message_parse(ids.list[m->n], &m->list[m->n])) {
-            return verb_refuse(v, "id", "--id must be the id of a message that --dry-run has listed");
+            return verb_refuse(v, "id",
+                               CODED("expunge.bad_id", "--id must be the id of a message that --dry-run has listed"));
         }
     }
     return OK;

@@ -25,9 +25,10 @@ static void io_backend_say(struct verb *v, const struct health_survey *s, const 
         }
     }
     if (n > IO_NAMES_MAX) {
-        verb_say(v, "%-*s%s and %zu more", width, backend, titles, n - IO_NAMES_MAX);
+        verb_say(v, CODED("health.backend_more backend processes more", "%-*s%s and %zu more"), width, backend, titles,
+                 n - IO_NAMES_MAX);
     } else if (n > 0) {
-        verb_say(v, "%-*s%s", width, backend, titles);
+        verb_say(v, CODED("health.backend backend processes", "%-*s%s"), width, backend, titles);
     }
 }
 

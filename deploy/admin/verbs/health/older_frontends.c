@@ -21,7 +21,7 @@ const char *health_older_process(const struct health_survey *s, unsigned roles, 
     return NULL;
 }
 
-enum err health_require_processes(struct verb *v, unsigned roles, uint32_t level, const char *effect)
+enum err health_require_processes(struct verb *v, unsigned roles, uint32_t level, const struct phrase *effect)
 {
     struct health_survey survey;
     TRY(verb_require(v, (enum feature)level));
@@ -30,6 +30,7 @@ enum err health_require_processes(struct verb *v, unsigned roles, uint32_t level
     if (older == NULL) {
         return OK;
     }
-    return verb_fail(v, ERR_UNSUPPORTED, NULL, "%s runs an older release, which %s; upgrade it first",
-                     verb_is_scoped(v) ? "a server" : older, effect);
+    return verb_fail(v, ERR_UNSUPPORTED, NULL,
+                     CODED("older_frontend server reason", "%s runs an older release, which %p; upgrade it first"),
+                     verb_is_scoped(v) ? "a server" : older, NESTED(effect));
 }

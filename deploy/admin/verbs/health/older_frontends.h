@@ -16,4 +16,5 @@
 const char *health_older_process(const struct health_survey *s, unsigned roles, uint32_t level);
 /* Fails with ERR_UNSUPPORTED, which it reports, if the cluster or such a process lacks the level. `effect` says what
  * that process would do wrong. */
-MUST_CHECK enum err health_require_processes(struct verb *v, unsigned roles, uint32_t level, const char *effect);
+MUST_CHECK enum err health_require_processes(struct verb *v, unsigned roles, uint32_t level,
+                                             const struct phrase *effect);

@@ -202,7 +202,7 @@ struct verb_import_attempt {
     const struct verb_caller *outer;
     bool reported;
     const char *param;
-    char text[512];
+    struct phrase_buf failure;
 };
 void verb_import_attempt_begin(struct verb *v, struct verb_import *job, struct verb_import_attempt *out);
 /* Returns e, or OK for a refusal, which sets *io_refused. Without an address the refusal adds no problem. */

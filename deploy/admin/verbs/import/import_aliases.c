@@ -125,7 +125,7 @@ static enum err alias_give_way(struct verb *v, struct verb_import *job, const st
 /* --- one for which it has neither --- */
 
 static enum err removal_add(struct verb *v, struct verb_import *job, const Pb__DirectoryItem *item, struct removal r,
-                            const char *why)
+                            const struct phrase *why)
 {
     r.name = arena_strdup(&job->set.arena, item->name);
     r.targets = targets_text(v, job, item);
@@ -134,8 +134,8 @@ static enum err removal_add(struct verb *v, struct verb_import *job, const Pb__D
     }
     job->counts.aliases_removed++;
     TRY(buf_append(&job->removals, &r, sizeof(r)));
-    return import_note(&job->set, r.line, "the %s %s %s, and is removed", item->account != 0 ? "forward of" : "alias",
-                       item->name, why);
+    return import_note(&job->set, r.line, CODED("import.removed kind address reason", "the %s %s %p, and is removed"),
+                       item->account != 0 ? "forward of" : "alias", item->name, NESTED(why));
 }
 
 static bool is_switched_off(struct verb *v, const struct import_entry *e, const Pb__DirectoryItem *item)
@@ -174,7 +174,8 @@ static enum err missing_alias_end(struct verb *v, struct verb_import *job, const
         return OK;
     }
     job->counts.aliases_missing++;
-    return removal_add(v, job, item, (struct removal){.origin = item->origin}, "is not in the file");
+    return removal_add(v, job, item, (struct removal){.origin = item->origin},
+                       PHRASE("import.cause_missing", "is not in the file"));
 }
 
 static enum err missing_alias_keep(struct verb_import *job, const Pb__DirectoryItem *item)
@@ -212,10 +213,12 @@ static enum err alias_end(struct verb *v, struct verb_import *job, const struct 
         return OK; /* an alias domain is a setting of the domain */
     }
     if (job->follows && e != NULL && is_switched_off(v, e, item)) {
-        return removal_add(v, job, item, (struct removal){.origin = item->origin, .line = e->line}, "is not active");
+        return removal_add(v, job, item, (struct removal){.origin = item->origin, .line = e->line},
+                           PHRASE("import.cause_inactive", "is not active"));
     }
     if (job->follows && item->origin == PB__ALIAS_ORIGIN__ORIGIN_VACATED) {
-        return removal_add(v, job, item, (struct removal){.origin = item->origin}, "was left over from a rename");
+        return removal_add(v, job, item, (struct removal){.origin = item->origin},
+                           PHRASE("import.cause_rename", "was left over from a rename"));
     }
     if (!job->prunes_aliases || item->origin != PB__ALIAS_ORIGIN__ORIGIN_IMPORT ||
         (e != NULL && e->named && item->account == 0)) {
@@ -326,7 +329,8 @@ static enum err lists_check_once(struct verb *v, struct verb_import *job, bool *
             struct import_entry *e = import_entry_at(&job->set, changes[i].index);
             e->bad = true;
             *out_again = *out_again || job->found[e->index].is_alias;
-            TRY(import_go_on(import_bad(&job->set, e->line, "%s: %s", e->address, changes[i].refusal)));
+            TRY(import_go_on(import_bad(&job->set, e->line, CODED("import.list address reason", "%s: %p"), e->address,
+                                        NESTED(changes[i].refusal))));
         }
     }
     return OK;

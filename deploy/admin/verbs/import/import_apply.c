@@ -533,7 +533,7 @@ static enum err source_update(struct verb *v, const struct verb_import *job, str
     enum err e = verb_call(v, found->shard, found->account, rpc_remote_set(&op, NULL));
     if (e == ERR_NONEMPTY) {
         found->changes &= ~(unsigned)CHANGE_SOURCE;
-        verb_warn(v, "%s " IMPORT_HAS_MAIL, verb_safe(&v->arena, has->name));
+        verb_warn(v, CODED("import.has_mail address", "%s " IMPORT_HAS_MAIL), verb_safe(&v->arena, has->name));
         return OK;
     }
     return e;

@@ -1,5 +1,4 @@
 /* Lets `account import --prune` go on past one address. */
-#include <stdio.h>
 
 #include "deploy/admin/verbs/import/import.h"
 
@@ -18,7 +17,7 @@ static void failure_keep(struct verb *v, const struct verb_note *note)
         a->outer->sink->note(v, note);
     } else if (!__atomic_exchange_n(&a->reported, true, __ATOMIC_RELAXED)) {
         a->param = note->param;
-        snprintf(a->text, sizeof(a->text), "%.*s", (int)note->text.n, (const char *)note->text.p);
+        phrase_format(&a->failure, "%p", NESTED(note->phrase));
     }
 }
 
@@ -44,7 +43,7 @@ enum err verb_import_attempt_end(struct verb *v, struct verb_import_attempt *a, 
         return e;
     }
     if (!is_conflict(e)) {
-        return a->reported ? verb_fail(v, e, a->param, "%s", a->text) : e;
+        return a->reported ? verb_fail(v, e, a->param, "%p", NESTED(phrase_in(&a->failure))) : e;
     }
     v->reported = OK;
     verb_code(v, NULL);
@@ -53,8 +52,9 @@ enum err verb_import_attempt_end(struct verb *v, struct verb_import_attempt *a, 
         return OK;
     }
     pthread_mutex_lock(&a->job->messages_lock);
-    e = import_bad(&a->job->set, line, "%s could not be changed to match the file: %s", address,
-                   a->reported ? a->text : err_text(e));
+    e = import_bad(&a->job->set, line,
+                   CODED("import.not_changed address reason", "%s could not be changed to match the file: %p"), address,
+                   NESTED(a->reported ? phrase_in(&a->failure) : phrase_of_error(e)));
     pthread_mutex_unlock(&a->job->messages_lock);
     return import_go_on(e);
 }

@@ -63,20 +63,25 @@ static enum err missing_decide(struct verb_import *job, const struct models *m, 
         model = model_for(m, d->name);
     }
     if (model != NULL) {
-        return import_bad(&job->set, d->line,
-                          "the domain '%s' is not hosted here, and looks like a misspelling of '%s'; if it is correct, "
-                          "add it with `pillarbox ctl domain add`",
-                          d->name, model);
+        return import_bad(
+            &job->set, d->line,
+            CODED("import.misspelt_domain domain model",
+                  "the domain '%s' is not hosted here, and looks like a misspelling of '%s'; if it is correct, "
+                  "add it with `pillarbox ctl domain add`"),
+            d->name, model);
     }
     if (!job->create_domains) {
         return import_bad(
             &job->set, d->line,
-            "the domain '%s' is not hosted here (addresses in the file: %zu); use --create-domains to add it", d->name,
-            ours->n_wanted);
+            CODED("import.unknown_domain domain addresses",
+                  "the domain '%s' is not hosted here (addresses in the file: %zu); use --create-domains to add it"),
+            d->name, ours->n_wanted);
     }
     ours->create = true;
-    return import_note(&job->set, d->line, "the domain '%s' is new (addresses in the file: %zu)", d->name,
-                       ours->n_wanted);
+    return import_note(
+        &job->set, d->line,
+        CODED("import.new_domain domain addresses", "the domain '%s' is new (addresses in the file: %zu)"), d->name,
+        ours->n_wanted);
 }
 
 /* A run that was ended between a domain and its keys leaves what `domain add --no-dkim` makes on purpose. */
@@ -89,7 +94,9 @@ static enum err keys_check(struct verb *v, struct verb_import *job, const struct
     }
     TRY(e);
     return import_note(&job->set, d->line,
-                       "the domain '%s' has no DKIM keys; create them with `pillarbox ctl dkim rotate`", d->name);
+                       CODED("import.no_dkim domain",
+                             "the domain '%s' has no DKIM keys; create them with `pillarbox ctl dkim rotate`"),
+                       d->name);
 }
 
 /* An export has aliases and former staff in domains that the office has not brought along. They are left out. */
@@ -104,7 +111,10 @@ static enum err optional_entries_leave_out(struct verb_import *job)
         struct import_entry *e = import_entry_at(&job->set, i);
         if (job->domains[e->domain->index].stored == NULL && is_optional_domain(job, e->domain)) {
             e->bad = true;
-            TRY(import_note(&job->set, e->line, "%s is left out, because its domain is not one of yours", e->address));
+            TRY(import_note(
+                &job->set, e->line,
+                CODED("import.foreign_left_out address", "%s is left out, because its domain is not one of yours"),
+                e->address));
         }
     }
     return OK;
@@ -122,7 +132,8 @@ static enum err domain_look_up(struct verb *v, struct verb_import *job, const st
         if (is_optional_domain(job, d)) {
             return OK;
         }
-        return import_go_on(import_bad(&job->set, d->line, "the domain '%s' is not one of yours", d->name));
+        return import_go_on(import_bad(
+            &job->set, d->line, CODED("import.foreign_domain domain", "the domain '%s' is not one of yours"), d->name));
     }
     enum err e = verb_domain_find(v, d->name, &stored);
     if (e == ERR_NOTFOUND) {
@@ -187,10 +198,12 @@ static enum err local_user_note(struct verb *v, struct verb_import *job, const s
     if (!d->has_remote) {
         return OK;
     }
-    return import_note(&job->set, e->line,
-                       "%s is added as a local user, although other users of its domain are still on the old server; "
-                       "without --source, this user's mail is not moved from the old server",
-                       e->address);
+    return import_note(
+        &job->set, e->line,
+        CODED("import.local address",
+              "%s is added as a local user, although other users of its domain are still on the old server; "
+              "without --source, this user's mail is not moved from the old server"),
+        e->address);
 }
 
 enum err verb_import_local_note(struct verb *v, struct verb_import *job)

@@ -51,8 +51,15 @@ unsigned verb_import_properties(const struct verb_import *job, size_t i)
 enum err verb_import_difference_note(struct verb_import *job, const struct import_entry *e, const char *other,
                                      const char *what)
 {
-    return import_note(&job->set, e->line, "%s has %s %s here; %s", e->address, other, what,
-                       job->update ? "the one from the file replaces it" : "only --update changes that");
+    if (job->update) {
+        return import_note(
+            &job->set, e->line,
+            CODED("import.replaces address _ property", "%s has %s %s here; the one from the file replaces it"),
+            e->address, other, what);
+    }
+    return import_note(&job->set, e->line,
+                       CODED("import.differs address _ property", "%s has %s %s here; only --update changes that"),
+                       e->address, other, what);
 }
 
 enum err verb_import_stored_name(struct verb *v, const struct verb_import *job, const struct import_entry *e,

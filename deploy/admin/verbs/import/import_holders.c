@@ -251,7 +251,7 @@ static void reservation_pass_on(struct verb_import *job, struct verb_import_hold
 
 /* Sets *out_why only if the holder may not be the person at `moves_to`. */
 static enum err move_doubt(struct verb *v, const struct verb_import *job, const struct verb_import_holder *h,
-                           const char **out_why)
+                           const struct phrase **out_why)
 {
     enum digest_match match;
     char *to;
@@ -259,12 +259,12 @@ static enum err move_doubt(struct verb *v, const struct verb_import *job, const 
     const char *displaced = verb_import_former_name(&v->arena, to, h->account);
     TRY_ALLOC(displaced);
     if (h->was_missing && !verb_name_same(v, displaced, h->name)) {
-        *out_why = "who was missing from an earlier import";
+        *out_why = PHRASE("import.cause_was_missing", "who was missing from an earlier import");
         return OK;
     }
     TRY(verb_import_password_match(v, job, h->moves_to, h->shard, h->account, &match));
     if (match != DIGEST_SAME || h->moves_to->password == NULL) {
-        *out_why = "but not the same password entry";
+        *out_why = PHRASE("import.cause_password_entry", "but not the same password entry");
     }
     return OK;
 }
@@ -272,7 +272,7 @@ static enum err move_doubt(struct verb *v, const struct verb_import *job, const 
 static enum err move_check(struct verb *v, struct verb_import *job, struct verb_import_holder *h)
 {
     const struct import_entry *e = h->moves_to;
-    const char *why = NULL;
+    const struct phrase *why = NULL;
     if (e == NULL || e == h->successor || !h->exists || h->n_claims != 1 || job->found[e->index].account.v != 0) {
         h->moves_to = NULL;
         return OK;
@@ -283,8 +283,10 @@ static enum err move_check(struct verb *v, struct verb_import *job, struct verb_
         return OK;
     }
     h->moves_to = NULL;
-    return import_note(&job->set, e->line, "%s has the id of %s, %s, so it does not take over that mailbox", e->address,
-                       h->address, why);
+    return import_note(&job->set, e->line,
+                       CODED("import.id_not_taken address holder reason",
+                             "%s has the id of %s, %p, so it does not take over that mailbox"),
+                       e->address, h->address, NESTED(why));
 }
 
 enum err verb_import_holders_place(struct verb *v, struct verb_import *job)
@@ -333,20 +335,23 @@ enum err verb_import_users_find(struct verb *v, struct verb_import *job)
 /* --- who cannot go --- */
 
 static enum err entry_block(struct verb_import *job, struct import_entry *e, const struct verb_import_holder *h,
-                            const char *why)
+                            const struct phrase *why)
 {
     if (e == NULL || e->bad) {
         return OK;
     }
     e->bad = true;
-    return import_go_on(import_bad(&job->set, e->line, "%s cannot be imported until the mailbox of %s is renamed, %s",
-                                   e->address, h->address, why));
+    return import_go_on(import_bad(&job->set, e->line,
+                                   CODED("import.awaits_rename address holder reason",
+                                         "%s cannot be imported until the mailbox of %s is renamed, %p"),
+                                   e->address, h->address, NESTED(why)));
 }
 
 /* Whoever was to come to its address stays too, and so on. */
-static enum err holder_keep(struct verb_import *job, struct verb_import_holder *h, const char *why)
+static enum err holder_keep(struct verb_import *job, struct verb_import_holder *h, const struct phrase *why)
 {
-    for (; h != NULL && h->leaves; why = "but another problem prevents that rename") {
+    for (; h != NULL && h->leaves;
+         why = PHRASE("import.cause_other_problem", "but another problem prevents that rename")) {
         h->leaves = false;
         TRY(entry_block(job, h->moves_to, h, why));
         TRY(entry_block(job, h->successor, h, why));
@@ -358,11 +363,12 @@ static enum err holder_keep(struct verb_import *job, struct verb_import_holder *
 static enum err holder_check(struct verb_import *job, struct verb_import_holder *h)
 {
     if (h->remote) {
-        return holder_keep(job, h, "and that rename must wait for `pillarbox ctl account switch`");
+        return holder_keep(
+            job, h, PHRASE("import.cause_switch", "and that rename must wait for `pillarbox ctl account switch`"));
     }
     const struct import_entry *reason = h->moves_to != NULL ? h->moves_to : h->successor;
     if (job->renames_done || h->refused || (reason != NULL && reason->bad)) {
-        return holder_keep(job, h, "but another problem prevents that rename");
+        return holder_keep(job, h, PHRASE("import.cause_other_problem", "but another problem prevents that rename"));
     }
     return OK;
 }
@@ -372,15 +378,15 @@ static bool is_missing(const struct verb_import *job, const struct verb_import_h
     return job->disable_missing && h->enabled && !h->refused && h->successor == NULL && h->moves_to == NULL;
 }
 
-static const char *displacement_cause(const struct verb_import_holder *h)
+static const struct phrase *displacement_cause(const struct verb_import_holder *h)
 {
     if (h->becomes_alias) {
-        return "becomes an alias";
+        return PHRASE("import.cause_becomes_alias", "becomes an alias");
     }
     if (id_compare(h->successor, h->id) == CHANGE_HOLDER) {
-        return "has another id";
+        return PHRASE("import.cause_other_id", "has another id");
     }
-    return "was missing from an earlier import, and now has a different password";
+    return PHRASE("import.cause_returned", "was missing from an earlier import, and now has a different password");
 }
 
 static enum err holder_count(struct verb_import *job, const struct verb_import_holder *h)
@@ -397,14 +403,17 @@ static enum err holder_count(struct verb_import *job, const struct verb_import_h
     }
     if (h->moves_to != NULL) {
         c->users_renamed++;
-        return import_note(&job->set, h->moves_to->line, "%s has the id of %s, so that user is renamed",
+        return import_note(&job->set, h->moves_to->line,
+                           CODED("import.renamed address holder", "%s has the id of %s, so that user is renamed"),
                            h->moves_to->address, h->address);
     }
     c->users_displaced++;
     const char *former = verb_import_former_name(&job->set.arena, h->name, h->account);
     TRY_ALLOC(former);
-    return import_note(&job->set, h->successor->line, "%s %s; its mailbox is disabled, and kept as %s", h->address,
-                       displacement_cause(h), former);
+    return import_note(
+        &job->set, h->successor->line,
+        CODED("import.displaced address reason former", "%s %p; its mailbox is disabled, and kept as %s"), h->address,
+        NESTED(displacement_cause(h)), former);
 }
 
 enum err verb_import_holders_decide(struct verb_import *job)

@@ -29,10 +29,12 @@ const struct verb_cell verb_import_invitation_cells[] = {
 
 /* --- the plan --- */
 
-static enum err invitation_unmail(struct verb_import *job, struct import_entry *e, const char *why)
+static enum err invitation_unmail(struct verb_import *job, struct import_entry *e, const struct phrase *why)
 {
     e->invite_to = NULL;
-    return import_note(&job->set, e->line, "the invitation of %s is not mailed: %s", e->address, why);
+    return import_note(&job->set, e->line,
+                       CODED("staff_unmailed address reason", "the invitation of %s is not mailed: %p"), e->address,
+                       NESTED(why));
 }
 
 /* Decides whether the list replaces the user's open invitation, and notes why an expected mail is not sent. */
@@ -47,13 +49,16 @@ static enum err open_invitation_review(struct verb *v, struct verb_import *job, 
     }
     *out_replace = sent_to != NULL && !mail_address_same(&v->arena, slice_str(sent_to), slice_str(e->invite_to));
     if (sent_to == NULL) {
-        return import_note(&job->set, e->line, "%s already has an open invitation, so none is mailed", e->address);
+        return import_note(&job->set, e->line,
+                           CODED("invitation.open address", "%s already has an open invitation, so none is mailed"),
+                           e->address);
     }
     if (failed && !*out_replace) {
         return import_note(
             &job->set, e->line,
-            "the invitation of %s was not delivered to %s: correct the address, or invite the user again", e->address,
-            sent_to);
+            CODED("invitation.undelivered address to",
+                  "the invitation of %s was not delivered to %s: correct the address, or invite the user again"),
+            e->address, sent_to);
     }
     return OK;
 }
@@ -87,9 +92,11 @@ enum err verb_import_invitee_decide(struct verb *v, struct verb_import *job, str
     const enum err level = verb_require(v, FEATURE_RECOVERY);
     if (level == ERR_UNSUPPORTED) {
         e->bad = !found->is_user;
-        return e->bad ? import_bad(&job->set, e->line,
-                                   "%s needs a password, because invitations work only once all nodes run this version",
-                                   e->address)
+        return e->bad ? import_bad(
+                            &job->set, e->line,
+                            CODED("staff_level address",
+                                  "%s needs a password, because invitations work only once all nodes run this version"),
+                            e->address)
                       : OK;
     }
     TRY(level);
@@ -149,7 +156,7 @@ static enum err entry_invite(struct verb *v, struct verb_import *job, struct imp
         return OK;
     }
     if (e->invite_to != NULL && invitation_make(v, job, e, out) != OK) {
-        TRY(invitation_unmail(job, e, out->why));
+        TRY(invitation_unmail(job, e, phrase_in(&out->why)));
     }
     if (e->invite_to == NULL && verb_form(v) != FORM_DATA) {
         return invitation_make(v, job, e, out);
@@ -171,8 +178,9 @@ static enum err entries_invite(struct verb *v, struct verb_import *job)
             if (failed != OK) {
                 TRY(import_go_on(
                     import_bad(&job->set, e->line,
-                               "the users from this line on have not been invited yet, so repeat the import: %s",
-                               end.why[0] != '\0' ? end.why : err_text(failed))));
+                               CODED("import.invitations_stopped reason",
+                                     "the users from this line on have not been invited yet, so repeat the import: %p"),
+                               NESTED(phrase_buf_is_empty(&end.why) ? phrase_of_error(failed) : phrase_in(&end.why)))));
             }
         }
         job->found[i].invited = job->found[i].invited && failed == OK;

@@ -36,12 +36,14 @@ static void key_load(struct verb *v, struct verb_import *job)
     if (v->caller->import_key(v, !job->dry_run, &secret, &why) == OK) {
         job->key = digest_key_of(slice_trim(buf_slice(&secret)));
     } else if (job->update && !job->dry_run) {
-        verb_warn(
-            v,
-            "the import cannot recognise unchanged passwords, because its key file is unavailable. Each import will "
-            "therefore hash clear-text passwords again. If the imported file has unsalted hashes, they will replace "
-            "the stronger hashes that were stored when the users logged in. The key file's error is: %.*s",
-            (int)why.len, (const char *)buf_slice(&why).p);
+        verb_warn(v,
+                  CODED("import.no_key_file diagnosis",
+                        "the import cannot recognise unchanged passwords, because its key file is unavailable. Each "
+                        "import will "
+                        "therefore hash clear-text passwords again. If the imported file has unsalted hashes, they "
+                        "will replace "
+                        "the stronger hashes that were stored when the users logged in. The key file's error is: %.*s"),
+                  (int)why.len, (const char *)buf_slice(&why).p);
     }
 }
 
@@ -253,6 +255,9 @@ void verb_import_weak_passwords_warn(struct verb *v, struct verb_import *job)
         }
     }
     if (n > 0) {
-        verb_warn(v, "number of passwords that are easy to guess: %zu; the first is in line %u", n, first_line);
+        verb_warn(v,
+                  CODED("common_passwords n line",
+                        "number of passwords that are easy to guess: %zu; the first is in line %u"),
+                  n, first_line);
     }
 }

@@ -216,78 +216,95 @@ static enum err entries_compare(struct verb *v, struct verb_import *job)
 /* --- what follows --- */
 
 #define UNRECOGNISED                                                                                                   \
-    "was missing from an earlier import and may now be another person, so it is not changed; rename the existing "     \
-    "user, or import the row with `-` as its id"
+    PHRASE(                                                                                                            \
+        "import.unrecognised",                                                                                         \
+        "was missing from an earlier import and may now be another person, so it is not changed; rename the existing " \
+        "user, or import the row with `-` as its id")
 
 /* NULL: it can be done. */
-static const char *entry_problem(const struct verb *v, const struct import_entry *e,
-                                 const struct verb_import_found *found, bool to_itself)
+static const struct phrase *entry_problem(const struct verb *v, const struct import_entry *e,
+                                          const struct verb_import_found *found, bool to_itself)
 {
     bool user = e->password != NULL || found->is_user;
     bool of_user = (properties_present(e->values) & ~PROPERTY_BIT(PROPERTY_NAME)) != 0;
     if (found->cut) {
-        return "is in the last line, which has no line ending, and its id or target looks truncated";
+        return PHRASE("import.cut_entry",
+                      "is in the last line, which has no line ending, and its id or target looks truncated");
     }
     if (found->nobody != NULL && mail_address_is_whole_domain(found->nobody)) {
-        return "is an alias of a domain that is not hosted here; to pass on the mail of a whole domain, use `domain "
-               "relay`";
+        return PHRASE(
+            "import.foreign_alias_domain",
+            "is an alias of a domain that is not hosted here; to pass on the mail of a whole domain, use `domain "
+            "relay`");
     }
     if (found->is_alias_domain && e->n_targets > 0 && verb_is_scoped(v)) {
-        return "is an alias domain, so it cannot have a catch-all of its own";
+        return PHRASE("import.alias_domain", "is an alias domain, so it cannot have a catch-all of its own");
     }
     if (found->unreachable) {
-        return "has a target to which no mail can be sent";
+        return PHRASE("import.bad_target", "has a target to which no mail can be sent");
     }
     if (found->left_by_rename) {
-        return "is an alias that `domain rename` left behind, pointing to the same name in another domain, and cannot "
-               "become a user until that alias is removed";
+        return PHRASE(
+            "import.rename_alias",
+            "is an alias that `domain rename` left behind, pointing to the same name in another domain, and cannot "
+            "become a user until that alias is removed");
     }
     if (found->alias_stays) {
-        return "is an alias here, and cannot become a user until that alias is removed";
+        return PHRASE("import.is_alias", "is an alias here, and cannot become a user until that alias is removed");
     }
     if (!user && verb_import_is_only_inactive(e)) {
         return NULL;
     }
     if (user && e->only_alias) {
-        return "is a user, but the file lists it as an alias of another address";
+        return PHRASE("import.is_user", "is a user, but the file lists it as an alias of another address");
     }
     if (!user && to_itself) {
-        return "is its own target, but is not a user; import the users first";
+        return PHRASE("import.own_target", "is its own target, but is not a user; import the users first");
     }
     if (!user && (of_user || (e->named && e->n_targets == 0 && !found->is_alias))) {
-        return "has no password, and is not a user yet; the password `*` creates a user who cannot log in, and "
-               "--invite lets the user choose a password";
+        return PHRASE("import.no_password",
+                      "has no password, and is not a user yet; the password `*` creates a user who cannot log in, and "
+                      "--invite lets the user choose a password");
     }
     return NULL;
 }
 
-static const char *staff_unchanged_reason(const struct verb_import_found *found)
+static const struct phrase *staff_unchanged_reason(const struct verb_import_found *found)
 {
     if (found->has_left) {
-        return "is marked as having left, and is not changed; if this person is back, enable or restore the user first";
+        return PHRASE(
+            "import.has_left",
+            "is marked as having left, and is not changed; if this person is back, enable or restore the user first");
     }
     if (found->is_other_person) {
-        return "holds the mail of a person with another name, and is not changed; give the new person another "
-               "address, or correct the user's name first";
+        return PHRASE("import.other_person",
+                      "holds the mail of a person with another name, and is not changed; give the new person another "
+                      "address, or correct the user's name first");
     }
-    return "has a different id in the cluster than in the file, and is not changed; if the ids are only row numbers, "
-           "skip that column";
+    return PHRASE(
+        "import.other_staff_id",
+        "has a different id in the cluster than in the file, and is not changed; if the ids are only row numbers, "
+        "skip that column");
 }
 
 static enum err differences_note(struct verb_import *job, const struct import_entry *e, unsigned changes)
 {
     const char *noted = "";
     if (job->found[e->index].unrecognised) {
-        return import_note(&job->set, e->line, "%s " UNRECOGNISED, e->address);
+        return import_note(&job->set, e->line, CODED("import.entry address reason", "%s %p"), e->address,
+                           NESTED(UNRECOGNISED));
     }
     if ((changes & CHANGE_HOLDER) != 0 && job->set.options.staff) {
-        return import_note(&job->set, e->line, "%s %s", e->address, staff_unchanged_reason(&job->found[e->index]));
+        return import_note(&job->set, e->line, CODED("import.entry address reason", "%s %p"), e->address,
+                           NESTED(staff_unchanged_reason(&job->found[e->index])));
     }
     if ((changes & CHANGE_HOLDER) != 0) {
-        return import_note(&job->set, e->line,
-                           "%s has another id here than in the file, and is not changed; use --update --prune to give "
-                           "the address a new mailbox",
-                           e->address);
+        return import_note(
+            &job->set, e->line,
+            CODED("import.other_id address",
+                  "%s has another id here than in the file, and is not changed; use --update --prune to give "
+                  "the address a new mailbox"),
+            e->address);
     }
     if ((changes & CHANGE_PASSWORD) != 0) {
         TRY(verb_import_difference_note(job, e, "another", "password"));
@@ -305,10 +322,12 @@ static enum err differences_note(struct verb_import *job, const struct import_en
         TRY(verb_import_difference_note(job, e, "other", "targets"));
     }
     if (job->update && (changes & CHANGE_HASH) != 0) {
-        return import_note(&job->set, e->line,
-                           "%s has Argon2id here, which is replaced by the file's hash until the user's next login; "
-                           "sessions stay open, since the password may be the same",
-                           e->address);
+        return import_note(
+            &job->set, e->line,
+            CODED("import.hash_replaced address",
+                  "%s has Argon2id here, which is replaced by the file's hash until the user's next login; "
+                  "sessions stay open, since the password may be the same"),
+            e->address);
     }
     return OK;
 }
@@ -318,14 +337,18 @@ static enum err logins_decide(struct verb_import *job, struct import_entry *e)
     struct verb_import_found *found = &job->found[e->index];
     if (found->login_owner != NULL) {
         e->bad = true;
-        return import_bad(&job->set, e->line, "%s has a login name that belongs to %s", e->address, found->login_owner);
+        return import_bad(&job->set, e->line,
+                          CODED("import.login_taken address owner", "%s has a login name that belongs to %s"),
+                          e->address, found->login_owner);
     }
     if (found->has_source && found->login_was_anothers && !job->reused_names &&
         (verb_import_properties(job, e->index) & PROPERTY_BIT(PROPERTY_LOGIN_NAMES)) != 0) {
         e->bad = true;
-        return import_bad(&job->set, e->line,
-                          "%s has a login name under which its source (the old server) may have another user's mail",
-                          e->address);
+        return import_bad(
+            &job->set, e->line,
+            CODED("import.login_at_source address",
+                  "%s has a login name under which its source (the old server) may have another user's mail"),
+            e->address);
     }
     return OK;
 }
@@ -337,11 +360,14 @@ static enum err inactive_note(struct verb_import *job, const struct import_entry
     }
     if (job->set.options.staff) { /* Microsoft 365 blocks the sign-in of a shared mailbox. */
         return import_note(&job->set, e->line,
-                           "%s is not active, and is left out; if it is a shared mailbox, add it as a team",
+                           CODED("import.inactive address",
+                                 "%s is not active, and is left out; if it is a shared mailbox, add it as a team"),
                            e->address);
     }
-    return import_note(&job->set, e->line, "%s is not active and is not an existing user, so it is left out",
-                       e->address);
+    return import_note(
+        &job->set, e->line,
+        CODED("import.inactive_unknown address", "%s is not active and is not an existing user, so it is left out"),
+        e->address);
 }
 
 /* Says what becomes of an entry whose targets are written, if that may be unexpected. */
@@ -350,16 +376,24 @@ static enum err targets_note(struct verb_import *job, const struct import_entry 
     const struct verb_import_found *found = &job->found[e->index];
     const bool is_user = found->is_user || e->password != NULL;
     if (is_user && !to_itself) {
-        TRY(import_note(&job->set, e->line, "the mail of the user %s is forwarded, and no copy is kept", e->address));
-    } else if (e->is_person) {
-        TRY(import_note(&job->set, e->line, "the mail of the user %s is forwarded, and a copy is kept", e->address));
-    } else if (!is_user && e->is_named_alias && job->set.options.staff) {
-        TRY(import_note(&job->set, e->line, "%s has targets and no password, so it is an alias without a mailbox",
+        TRY(import_note(&job->set, e->line,
+                        CODED("import.no_copy address", "the mail of the user %s is forwarded, and no copy is kept"),
                         e->address));
+    } else if (e->is_person) {
+        TRY(import_note(&job->set, e->line,
+                        CODED("import.copy address", "the mail of the user %s is forwarded, and a copy is kept"),
+                        e->address));
+    } else if (!is_user && e->is_named_alias && job->set.options.staff) {
+        TRY(import_note(
+            &job->set, e->line,
+            CODED("import.named_alias address", "%s has targets and no password, so it is an alias without a mailbox"),
+            e->address));
     }
     if (found->nobody != NULL) {
-        return import_note(&job->set, e->line, "the target %s is not yet the address of any user or alias",
-                           found->nobody);
+        return import_note(
+            &job->set, e->line,
+            CODED("import.unknown_target address", "the target %s is not yet the address of any user or alias"),
+            found->nobody);
     }
     return OK;
 }
@@ -369,13 +403,14 @@ static enum err entry_check(struct verb *v, struct verb_import *job, struct impo
     struct verb_import_found *found = &job->found[e->index];
     TRY(verb_import_invitee_decide(v, job, e));
     TRY(verb_import_person_check(v, job, e));
-    const char *problem = entry_problem(v, e, found, verb_import_names_itself(v, e));
+    const struct phrase *problem = entry_problem(v, e, found, verb_import_names_itself(v, e));
     if (found->unrecognised && job->prune) {
         problem = UNRECOGNISED;
     }
     if (problem != NULL) {
         e->bad = true;
-        return import_bad(&job->set, e->line, "%s %s", e->address, problem);
+        return import_bad(&job->set, e->line, CODED("import.entry address reason", "%s %p"), e->address,
+                          NESTED(problem));
     }
     return OK;
 }
@@ -397,8 +432,9 @@ static enum err entry_decide(struct verb *v, struct verb_import *job, struct imp
     }
     TRY(logins_decide(job, e));
     if (found->replaced != NULL) {
-        TRY(import_note(&job->set, e->line, "%s becomes a user, replacing the alias of %s", e->address,
-                        found->replaced));
+        TRY(import_note(&job->set, e->line,
+                        CODED("import.replaces_alias address target", "%s becomes a user, replacing the alias of %s"),
+                        e->address, found->replaced));
     }
     TRY(verb_import_source_note(job, e));
     if (e->password != NULL && !found->is_user) {
@@ -493,7 +529,8 @@ static enum err ids_check(struct verb *v, struct verb_import *job)
     for (size_t i = 0; i < job->set.n_entries; i++) {
         if (import_entry_at(&job->set, i)->id != NULL) {
             return import_note(&job->set, 0,
-                               "the column named id is ignored as long as some node runs an older version");
+                               CODED("import.id_needs_upgrade",
+                                     "the column named id is ignored as long as some node runs an older version"));
         }
     }
     return OK;

@@ -61,9 +61,10 @@ void verb_import_readers_warn(struct verb *v, const struct verb_import *job)
             continue;
         }
         if (++n > DISABLED_EXAMINED_MAX) {
-            verb_warn(
-                v, "only the first %d disabled users were checked for team mailboxes that no remaining member can read",
-                DISABLED_EXAMINED_MAX);
+            verb_warn(v,
+                      CODED("import.teams_unchecked most", "only the first %d disabled users were checked for team "
+                                                           "mailboxes that no remaining member can read"),
+                      DISABLED_EXAMINED_MAX);
             return;
         }
         verb_unread_teams_warn_without(v, user, &disabled, &examined);

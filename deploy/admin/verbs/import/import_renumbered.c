@@ -53,15 +53,17 @@ static bool has_own_hash(const struct salted_hashes *all, const struct import_en
            (at + 1 == all->list + all->n || salted_hash_order(at + 1, at) != 0);
 }
 
-static enum err renumbering_refuse(struct verb *v, const char *cause)
+static enum err renumbering_refuse(struct verb *v, const struct phrase *cause)
 {
-    TRY_ALLOC(cause);
+
     verb_code(v, "renumbered_rows");
-    return verb_fail(v, ERR_INVAL, "file",
-                     "nothing was written; %s, and the file does not show whether its ids are row numbers or identify "
-                     "users; if the file is a staff list, add --skip-column id; if it is a hosting panel's export, add "
-                     "--trust-ids",
-                     verb_safe(&v->arena, cause));
+    return verb_fail(
+        v, ERR_INVAL, "file",
+        CODED("import.ids_unclear reason",
+              "nothing was written; %p, and the file does not show whether its ids are row numbers or identify "
+              "users; if the file is a staff list, add --skip-column id; if it is a hosting panel's export, add "
+              "--trust-ids"),
+        NESTED(verb_safe_phrase(&v->arena, cause)));
 }
 
 /* The holder's address has another id, so the row may be the same person's under a new number. If ids have moved
@@ -78,7 +80,8 @@ static enum err displacement_check(struct verb *v, const struct verb_import *job
     const bool may_keep_password = match == DIGEST_SAME || (match == DIGEST_UNKNOWN && row->unsalted);
     const bool ids_moved = h->n_claims > 0 || verb_import_holder_by_id(job, h->domain, row->id, false) != NULL;
     if (ids_moved ? may_keep_password || !has_own_hash(hashes, row) : may_keep_password && !has_salted_hash(row)) {
-        return renumbering_refuse(v, arena_printf(&v->arena, "%s now has another id", h->address));
+        return renumbering_refuse(
+            v, phrase_new(&v->arena, CODED("import.cause_new_id address", "%s now has another id"), h->address));
     }
     return OK;
 }
@@ -99,7 +102,8 @@ enum err verb_import_renumbering_check(struct verb *v, struct verb_import *job)
             TRY(displacement_check(v, job, &hashes, h));
         } else if (!has_own_hash(&hashes, h->moves_to)) {
             return renumbering_refuse(
-                v, arena_printf(&v->arena, "%s now has the id of %s", h->moves_to->address, h->address));
+                v, phrase_new(&v->arena, CODED("import.cause_moved_id address holder", "%s now has the id of %s"),
+                              h->moves_to->address, h->address));
         }
     }
     return OK;

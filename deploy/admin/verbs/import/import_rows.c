@@ -27,8 +27,10 @@ enum err verb_import_rows_leave_out(struct verb_import *job)
         const struct import_entry *alias = bad_alias_find(job, e);
         if (!e->bad && alias != NULL) {
             e->bad = true;
-            TRY(import_note(&job->set, e->line, "%s is left out, because its alias %s has a problem", e->address,
-                            alias->address));
+            TRY(import_note(
+                &job->set, e->line,
+                CODED("import.row_left_out address alias", "%s is left out, because its alias %s has a problem"),
+                e->address, alias->address));
         }
     }
     return OK;
@@ -85,7 +87,9 @@ enum err verb_import_row_alias_trim(struct verb *v, struct verb_import *job, str
     TRY(targets_select(v, job, &(struct verb_targets){e->targets, e->n_targets}, false, &kept));
     if (kept.n == 0 && !found->is_alias) {
         e->n_targets = 0;
-        return import_note(&job->set, e->line, "the alias %s is left out together with its user", e->address);
+        return import_note(&job->set, e->line,
+                           CODED("import.alias_left_out address", "the alias %s is left out together with its user"),
+                           e->address);
     }
     if (kept.n == 0) {
         kept = found->old_targets;

@@ -30,7 +30,8 @@ static enum err rule_set(struct verb *v, const struct state_kind_def *k, const c
                          struct verb_nested_end *out)
 {
     SCOPED(verb_json_unref) json_t *members = json_loads(k->set_members != NULL ? k->set_members : "{}", 0, NULL);
-    *out = (struct verb_nested_end){.why = "out of memory"};
+    *out = (struct verb_nested_end){.writes = false};
+    phrase_format(&out->why, "%p", NESTED_ERR(ERR_NOMEM));
     for (const struct verb_param *p = k->set->params; p->name != NULL; p++) {
         if ((p->use & PARAM_NULLABLE) != 0 && json_object_set_new(members, verb_member_name(p), json_null()) != 0) {
             return ERR_NOMEM;
@@ -95,7 +96,9 @@ static enum err rule_address_check(struct verb *v, struct verb_import *job, cons
     const struct import_domain *d = import_domain_find(&job->set, mail_address_domain(address));
     TRY(verb_resolve(v, address, &r));
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER || (d != NULL && job->domains[d->index].create)) {
-        return import_bad(&job->set, e->line, "a rule of %s names %s, which is not a user", e->address, address);
+        return import_bad(&job->set, e->line,
+                          CODED("import.rule_no_user address named", "a rule of %s names %s, which is not a user"),
+                          e->address, address);
     }
     return OK;
 }
@@ -107,8 +110,10 @@ static enum err rule_members_check(struct verb *v, struct verb_import *job, cons
     {
         const struct verb_param *p = rule_param_find(k, json_object_iter_key(at));
         if (p == NULL) {
-            return import_bad(&job->set, e->line, "the rule `%s` of %s has the unknown member `%s`", k->name,
-                              e->address, json_object_iter_key(at));
+            return import_bad(
+                &job->set, e->line,
+                CODED("import.rule_member rule address member", "the rule `%s` of %s has the unknown member `%s`"),
+                k->name, e->address, json_object_iter_key(at));
         }
         if (p->type == PARAM_ADDRESS) {
             TRY(rule_address_check(v, job, e, json_string_value(json_object_iter_value(at))));
@@ -128,7 +133,8 @@ static enum err rule_plan(struct verb *v, struct rules_plan *p, const struct imp
     struct verb_nested_end end = {.writes = true};
     enum err checked = OK;
     if (kind == STATE_KINDS) {
-        return import_bad(&p->job->set, e->line, "%s has the unknown rule `%s`", e->address, name);
+        return import_bad(&p->job->set, e->line,
+                          CODED("import.unknown_rule address rule", "%s has the unknown rule `%s`"), e->address, name);
     }
     if (!is_new && json_equal(stored, rule)) {
         return OK;
@@ -138,10 +144,12 @@ static enum err rule_plan(struct verb *v, struct rules_plan *p, const struct imp
         checked = rule_set(v, verb_state_def(kind), e->address, rule, true, &end);
     }
     if (checked == ERR_INVAL || checked == ERR_PERM || checked == ERR_LOCKED) {
-        return import_bad(&p->job->set, e->line, "the rule `%s` of %s cannot be set: %s", name, e->address, end.why);
+        return import_bad(&p->job->set, e->line,
+                          CODED("import.bad_rule rule address reason", "the rule `%s` of %s cannot be set: %p"), name,
+                          e->address, NESTED(phrase_in(&end.why)));
     }
     if (checked != OK && checked != ERR_NOTFOUND) {
-        return verb_fail_on(v, checked, "file", e->address, "%s", end.why);
+        return verb_fail_on(v, checked, "file", e->address, "%p", NESTED(phrase_in(&end.why)));
     }
     if (!is_new && found->comes == NULL && checked == OK && !end.writes) { /* Only the spelling differs. */
         return OK;
@@ -162,10 +170,14 @@ static enum err entry_rules_plan(struct verb *v, struct rules_plan *p, const str
     const struct verb_import_found *found = &job->found[e->index];
     const bool is_domain = mail_address_is_whole_domain(e->address);
     if (!is_domain && !found->is_user && (found->changes & CHANGE_USER_NEW) == 0) {
-        return import_bad(&job->set, e->line, "%s has rules, but is not a user", e->address);
+        return import_bad(&job->set, e->line, CODED("import.rules_no_user address", "%s has rules, but is not a user"),
+                          e->address);
     }
     if (e->networks != NULL) {
-        return import_bad(&job->set, e->line, "%s must not have both allow_nets and " IMPORT_RULES, e->address);
+        return import_bad(
+            &job->set, e->line,
+            CODED("import.rules_and_allow_nets address", "%s must not have both allow_nets and " IMPORT_RULES),
+            e->address);
     }
     SCOPED(verb_json_unref) json_t *rules = json_loads(e->rules, 0, NULL);
     TRY_ALLOC(rules);
@@ -177,8 +189,10 @@ static enum err entry_rules_plan(struct verb *v, struct rules_plan *p, const str
         return ERR_NOMEM;
     }
     if (is_domain && found->rules_lacking != 0) {
-        TRY(import_note(&job->set, e->line, "the domain %s gets rules, which apply to all of its users",
-                        e->domain->name));
+        TRY(import_note(
+            &job->set, e->line,
+            CODED("import.domain_rules domain", "the domain %s gets rules, which apply to all of its users"),
+            e->domain->name));
     }
     if (found->rules_differ != 0) {
         return verb_import_difference_note(job, e, "other", "rules");
@@ -255,8 +269,9 @@ enum err verb_import_rules_write(struct verb *v, const struct verb_import *job, 
         }
         const enum err set = rule_set(v, verb_state_def(kind), name, json_object_iter_value(at), false, &end);
         if (set != OK) {
-            return verb_fail_on(v, set, "file", name, "the rule `%s` cannot be set: %s", json_object_iter_key(at),
-                                end.why);
+            return verb_fail_on(v, set, "file", name,
+                                CODED("import.rule_failed rule reason", "the rule `%s` cannot be set: %p"),
+                                json_object_iter_key(at), NESTED(phrase_in(&end.why)));
         }
     }
     return OK;

@@ -88,7 +88,10 @@ static enum err stored_visit(struct verb *v, const Pb__Setting *setting, void *u
 static void names_leave_out(struct verb *v, struct import_set *set)
 {
     verb_warn(
-        v, "the users' names are left out, because display names can be stored only once all nodes run this version");
+        v,
+        CODED(
+            "import.names_need_upgrade",
+            "the users' names are left out, because display names can be stored only once all nodes run this version"));
     set->properties &= ~PROPERTY_BIT(PROPERTY_NAME);
     for (size_t i = 0; i < set->n_entries; i++) {
         import_entry_at(set, i)->values[PROPERTY_NAME].n = 0;

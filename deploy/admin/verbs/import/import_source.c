@@ -110,7 +110,7 @@ enum err verb_import_source_note(struct verb_import *job, const struct import_en
 {
     const struct verb_import_found *found = &job->found[e->index];
     if (found->has_mail) {
-        return import_note(&job->set, e->line, "%s " IMPORT_HAS_MAIL, e->address);
+        return import_note(&job->set, e->line, CODED("import.has_mail address", "%s " IMPORT_HAS_MAIL), e->address);
     }
     const bool is_new = !found->is_user && e->password != NULL;
     if (job->source == NULL || found->former == FORMER_NONE || !(is_new || found->lacks_source)) {
@@ -118,6 +118,9 @@ enum err verb_import_source_note(struct verb_import *job, const struct import_en
     }
     return import_note(
         &job->set, e->line,
-        "%s %s the source (the old server), which may still have the mail of a former holder of that name", e->address,
-        verb_import_may_get_source(job, e) ? "is linked to" : "is not linked to");
+        CODED("import.source_former_holder address reason",
+              "%s %p the source (the old server), which may still have the mail of a former holder of that name"),
+        e->address,
+        NESTED(verb_import_may_get_source(job, e) ? PHRASE("import.source_linked", "is linked to")
+                                                  : PHRASE("import.source_unlinked", "is not linked to")));
 }

@@ -6,7 +6,7 @@
 
 extern VERB(account_import);
 
-const char *verb_workbook_advice(const struct verb_def *def, struct slice body)
+const struct phrase *verb_workbook_advice(const struct verb_def *def, struct slice body)
 {
     /* The signatures of ZIP and of OLE2: as they are, and as parts of a JSON text. */
     static const char *const marks[] = {"PK\x03\x04", "\xd0\xcf\x11\xe0", "\"PK\\u0003\\u0004", "\\u0011"};

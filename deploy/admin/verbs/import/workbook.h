@@ -5,4 +5,4 @@
 #include "proto/base/slice.h"
 
 /* What to tell the sender of a body that was not understood, if it holds a workbook for an import. Otherwise NULL. */
-const char *verb_workbook_advice(const struct verb_def *def, struct slice body);
+const struct phrase *verb_workbook_advice(const struct verb_def *def, struct slice body);

@@ -91,8 +91,10 @@ enum err verb_journal_get(struct verb *v, const char *name, Pb__Setting **out)
 /* The answer is the same for other servers and other customers, so it does not show which domains are hosted here. */
 static enum err journal_target_refuse(struct verb *v)
 {
-    return verb_fail(v, ERR_PERM, "to",
-                     "the journal must go to one of your own users; only your provider can name another address");
+    return verb_fail(
+        v, ERR_PERM, "to",
+        CODED("journal.own_users",
+              "the journal must go to one of your own users; only your provider can name another address"));
 }
 
 static enum err journal_target_set_remote(struct verb *v, const char *address, Pb__Journal *io)
@@ -102,7 +104,7 @@ static enum err journal_target_set_remote(struct verb *v, const char *address, P
     }
     if (!mail_address_valid(slice_str(address), MAIL_ADDRESS_REMOTE) ||
         mail_address_to_ascii(&v->arena, slice_str(address), &io->to) != OK) {
-        return verb_refuse(v, "to", "no mail can be sent to this address");
+        return verb_refuse(v, "to", CODED("journal.bad_target", "no mail can be sent to this address"));
     }
     io->account = io->to_tenant = 0;
     return OK;
@@ -184,7 +186,7 @@ static enum err journal_compose(struct verb *v, struct journal_editing *e, const
     if (old != NULL) {
         e->journal = *old;
     } else if (e->edit->to == NULL) {
-        return verb_misuse(v, "to", "--to must be given for a new journal");
+        return verb_misuse(v, "to", CODED("journal.needs_target", "--to must be given for a new journal"));
     }
     TRY(verb_domain_owner(v, e->domain, &domain));
     e->journal.tenant = domain->tenant;
@@ -209,7 +211,9 @@ static enum err journal_refuse_change(struct verb *v, const struct verb_journal_
         (!edit->sets_junk || edit->junk == (old->junk != 0))) {
         return ERR_EXISTS;
     }
-    return verb_fail(v, ERR_PERM, NULL, "your provider has set this journal, so only your provider can change it");
+    return verb_fail(
+        v, ERR_PERM, NULL,
+        CODED("journal.providers", "your provider has set this journal, so only your provider can change it"));
 }
 
 /* Applies the change to the stored setting. Returns ERR_EXISTS if the setting stays the same. */
@@ -240,7 +244,8 @@ static enum err journal_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
         old->by_provider == e->journal.by_provider) {
         return ERR_EXISTS;
     }
-    TRY(health_require_processes(v, HEALTH_JOURNAL_ROLES, LEVEL_JOURNAL, "would make no journal copies"));
+    TRY(health_require_processes(v, HEALTH_JOURNAL_ROLES, LEVEL_JOURNAL,
+                                 PHRASE("older_frontend.journal", "would make no journal copies")));
     TRY(journal_target_mark(v, &e->journal));
     verb_audit(v, op->setting->name, journal_words(v, old), journal_words(v, &e->journal));
     op->setting->journal = &e->journal;
@@ -276,15 +281,18 @@ static enum err journal_target_check(struct verb *v, const Pb__Setting *setting,
     if (verb_journal_is_hidden(v, setting->journal)) {
         verb_code(v, "provider_rule");
         return verb_fail(v, ERR_PERM, NULL,
-                         "a rule of your provider depends on %s, so only your provider can remove this user",
+                         CODED("provider_rule.depends address",
+                               "a rule of your provider depends on %s, so only your provider can remove this user"),
                          verb_safe(&v->arena, target->name));
     }
     TRY(verb_in_scope(v, setting->name, &visible));
     if (visible) {
         owner = verb_safe(&v->arena, setting->name);
     }
-    return verb_fail(v, ERR_LOCKED, NULL, "%s gets the journal of %s; remove or change that journal first",
-                     verb_safe(&v->arena, target->name), owner);
+    return verb_fail(
+        v, ERR_LOCKED, NULL,
+        CODED("journal.is_target address owner", "%s gets the journal of %s; remove or change that journal first"),
+        verb_safe(&v->arena, target->name), owner);
 }
 
 enum err verb_journal_was_target(struct verb *v, const char *user, bool *out)

@@ -18,7 +18,7 @@ const struct verb_param *verb_member_find(const struct verb_def *def, const char
     return NULL;
 }
 
-enum err verb_bind_fail(struct verb_binding *b, const char *field, const char *problem)
+enum err verb_bind_fail(struct verb_binding *b, const char *field, const struct phrase *problem)
 {
     b->field = field;
     b->problem = problem;
@@ -49,7 +49,7 @@ static enum err flag_bind(struct verb_binding *b, const struct verb_param *p, co
         return arg_append(b, p, NULL);
     }
     if (strcmp(text, "false") != 0) {
-        return verb_bind_fail(b, verb_member_name(p), "the value must be true or false");
+        return verb_bind_fail(b, verb_member_name(p), PHRASE("value.boolean", "the value must be true or false"));
     }
     return OK;
 }
@@ -92,10 +92,11 @@ enum err verb_bind_text(struct verb_binding *b, const struct verb_param *p, stru
 {
     struct slice *value = &b->values[p - b->def->params];
     if (slice_find(text, '\0') < text.n) {
-        return verb_bind_fail(b, verb_member_name(p), "the value must not contain a NUL character");
+        return verb_bind_fail(b, verb_member_name(p),
+                              PHRASE("value.nul", "the value must not contain a NUL character"));
     }
     if (value->p != NULL && (p->use & PARAM_REPEATED) == 0) {
-        return verb_bind_fail(b, verb_member_name(p), "this field must not be given twice");
+        return verb_bind_fail(b, verb_member_name(p), PHRASE("value.twice", "this field must not be given twice"));
     }
     const char *copy = arena_slice_str(b->arena, text);
     TRY_ALLOC(copy);
@@ -120,15 +121,15 @@ static bool takes_string(const struct verb_param *p)
     return !takes_boolean(p) && (p->type != PARAM_NUMBER || p->check != NULL);
 }
 
-static const char *type_problem(const struct verb_param *p)
+static const struct phrase *type_problem(const struct verb_param *p)
 {
     if (takes_boolean(p)) {
-        return "the value must be true or false";
+        return PHRASE("value.boolean", "the value must be true or false");
     }
     if (takes_number(p)) {
-        return "the value must be a whole number that is not negative";
+        return PHRASE("value.whole", "the value must be a whole number that is not negative");
     }
-    return "the value must be a string";
+    return PHRASE("value.string", "the value must be a string");
 }
 
 static struct slice string_of(const json_t *value)
@@ -166,7 +167,8 @@ static enum err member_bind(struct verb_binding *b, const struct verb_param *p, 
         return OK;
     }
     if (bound.p != NULL) {
-        return verb_bind_fail(b, verb_member_name(p), "the value must match the name in the URL path");
+        return verb_bind_fail(b, verb_member_name(p),
+                              PHRASE("value.differs_from_path", "the value must match the name in the URL path"));
     }
     if (empty && (p->use & PARAM_NULLABLE) != 0 && !verb_param_is_flag(p)) {
         return verb_bind_text(b, p, slice_str(""));
@@ -175,7 +177,8 @@ static enum err member_bind(struct verb_binding *b, const struct verb_param *p, 
         return scalar_bind(b, p, value);
     }
     if (json_array_size(value) == 0) {
-        return verb_bind_fail(b, verb_member_name(p), "the value must be a list with at least one element");
+        return verb_bind_fail(b, verb_member_name(p),
+                              PHRASE("value.list", "the value must be a list with at least one element"));
     }
     for (size_t i = 0; i < json_array_size(value); i++) {
         TRY(scalar_bind(b, p, json_array_get(value, i)));
@@ -206,14 +209,15 @@ static enum err object_bind(struct verb_binding *b, const char *nest, json_t *ob
         const struct verb_param *p = verb_member_find(b->def, name);
         if (strchr(key, '.') != NULL || (p == NULL && !is_nest(b->def, name))) {
             b->unknown = true;
-            return verb_bind_fail(b, name, "there is no such member in this request's JSON body");
+            return verb_bind_fail(
+                b, name, PHRASE("value.unknown_member", "there is no such member in this request's JSON body"));
         }
         if (p != NULL) {
             TRY(member_bind(b, p, value));
         } else if (json_is_object(value)) {
             TRY(object_bind(b, name, value));
         } else {
-            return verb_bind_fail(b, name, "the value must be an object");
+            return verb_bind_fail(b, name, PHRASE("value.object", "the value must be an object"));
         }
     }
     return OK;
@@ -231,7 +235,8 @@ enum err verb_binding_secret(const struct verb_binding *b, struct verb *v, const
 {
     const struct slice value = b->values[p - b->def->params];
     if (value.n == 0) {
-        return verb_refuse(v, p->name, "this field is required, and must not be empty");
+        return verb_refuse(v, p->name,
+                           CODED("value.missing_or_empty", "this field is required, and must not be empty"));
     }
     const char *copy = arena_slice_str(&v->arena, value);
     if (copy == NULL) {
@@ -247,7 +252,7 @@ enum err verb_binding_read(const struct verb_binding *b, struct verb *v, const c
     for (const struct verb_param *p = b->def->params; p->name != NULL; p++) {
         if (p->type == PARAM_INPUT && verb_text(v, p->name) == name) {
             if (!verb_given(v, p->name)) {
-                return verb_refuse(v, p->name, "this field is required");
+                return verb_refuse(v, p->name, CODED("value.missing", "this field is required"));
             }
             return buf_append_slice(out, b->values[p - b->def->params]);
         }

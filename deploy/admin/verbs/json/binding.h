@@ -24,9 +24,9 @@ struct verb_binding {
     struct slice values[VERB_PARAMS_MAX]; /* the last of each parameter; p is NULL if it has none */
 
     /* After ERR_INVAL. */
-    const char *field;   /* the member at fault: "limits.users" */
-    const char *problem; /* "it is a number" */
-    bool unknown;        /* the verb has no such member */
+    const char *field; /* the member at fault: "limits.users" */
+    const struct phrase *problem;
+    bool unknown; /* the verb has no such member */
 };
 
 /* The parameter with this name in JSON. NULL: there is none that a request may give. */
@@ -39,7 +39,7 @@ MUST_CHECK enum err verb_bind_text(struct verb_binding *b, const struct verb_par
 /* All members of an object. One that is bound already must have the same text. */
 MUST_CHECK enum err verb_bind_json(struct verb_binding *b, json_t *object);
 /* Notes a problem that the caller has found. */
-enum err verb_bind_fail(struct verb_binding *b, const char *field, const char *problem);
+enum err verb_bind_fail(struct verb_binding *b, const char *field, const struct phrase *problem);
 
 /* For `secret` and `read` of struct verb_caller. They refuse the request if it lacks the member. */
 MUST_CHECK enum err verb_binding_secret(const struct verb_binding *b, struct verb *v, const struct verb_param *p,

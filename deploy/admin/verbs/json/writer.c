@@ -59,6 +59,53 @@ enum err verb_json_string(struct buf *out, struct slice text)
     return quoted_append(out, text, false);
 }
 
+/* --- phrases --- */
+
+static enum err phrase_members_append(struct buf *out, const struct phrase *p, const char *sentence);
+
+static enum err argument_append(struct buf *out, const struct phrase *value, const char *sentence)
+{
+    if (phrase_code(value).n == 0) {
+        return verb_json_string(out, slice_str(phrase_text(value)));
+    }
+    TRY(phrase_members_append(out, value, sentence));
+    if (strstr(sentence, phrase_text(value)) != NULL) {
+        TRY(buf_append_str(out, ",\"text\":"));
+        TRY(verb_json_string(out, slice_str(phrase_text(value))));
+    }
+    return buf_append_u8(out, '}');
+}
+
+/* Leaves the object open. */
+static enum err phrase_members_append(struct buf *out, const struct phrase *p, const char *sentence)
+{
+    const char *before = "";
+    TRY(buf_append_str(out, "{\"code\":"));
+    TRY(verb_json_string(out, phrase_code(p)));
+    TRY(buf_append_str(out, ",\"args\":{"));
+    for (struct phrase_args arg = phrase_args_of(p); phrase_args_next(&arg);) {
+        const bool is_said = phrase_code(arg.value).n > 0 || strstr(sentence, phrase_text(arg.value)) != NULL;
+        if (is_said && !slice_eq_str(arg.name, "_")) {
+            TRY(buf_append_str(out, before));
+            TRY(verb_json_string(out, arg.name));
+            TRY(buf_append_u8(out, ':'));
+            TRY(argument_append(out, arg.value, sentence));
+            before = ",";
+        }
+    }
+    return buf_append_u8(out, '}');
+}
+
+enum err verb_json_phrase(struct buf *out, const struct phrase *p, const char *subject, const char *sentence)
+{
+    TRY(phrase_members_append(out, p, sentence));
+    if (subject != NULL && subject[0] != '\0' && strstr(sentence, subject) != NULL) {
+        TRY(buf_append_str(out, ",\"subject\":"));
+        TRY(verb_json_string(out, slice_str(subject)));
+    }
+    return buf_append_u8(out, '}');
+}
+
 /* --- members --- */
 
 static void error_keep(struct verb_json *j, enum err e)
@@ -116,6 +163,16 @@ static enum err elements_append(struct verb_json *j, const struct verb_value *x)
     return buf_append_u8(j->out, ']');
 }
 
+static enum err text_member_append(struct verb_json *j, const struct verb_value *x)
+{
+    TRY(quoted_append(j->out, slice_str(x->text), j->escape_bidi));
+    if (!j->with_codes || x->phrase == NULL || phrase_code(x->phrase).n == 0) {
+        return OK;
+    }
+    TRY(buf_printf(j->out, ",\"%s" VERB_CODED_SUFFIX "\":", x->cell->name));
+    return verb_json_phrase(j->out, x->phrase, NULL, x->text);
+}
+
 static enum err member_append(struct verb_json *j, struct verb *v, const struct verb_value *x)
 {
     TRY(member_begin(j, x->cell->name));
@@ -124,7 +181,7 @@ static enum err member_append(struct verb_json *j, struct verb *v, const struct 
     }
     switch (x->cell->type) {
     case CELL_TEXT:
-        return quoted_append(j->out, slice_str(x->text), j->escape_bidi);
+        return text_member_append(j, x);
     case CELL_TEXTS:
     case CELL_NUMBERS:
         return elements_append(j, x);

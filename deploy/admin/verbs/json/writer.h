@@ -5,6 +5,8 @@
 
 #include "deploy/admin/verbs/context/context.h"
 
+#define VERB_CODED_SUFFIX "_coded"
+
 /* A list or an object that has been begun. */
 struct verb_json_part {
     bool object;
@@ -17,6 +19,7 @@ struct verb_json {
     struct buf *out;
     bool row_lines;   /* the rows of a result that is a list have a line each */
     bool escape_bidi; /* characters that reverse text are escaped, for a terminal */
+    bool with_codes;  /* The API also gets the members NAME_coded. */
     enum err error;   /* the first append that failed */
 
     struct verb_json_part parts[2 * VERB_DEPTH_MAX]; /* a row is an object */
@@ -31,3 +34,7 @@ void verb_json_end(struct verb_json *j);
 
 /* Appends a string, with U+FFFD for each byte that is not UTF-8. */
 MUST_CHECK enum err verb_json_string(struct buf *out, struct slice text);
+/* Appends the code and arguments of a phrase as an object. `sentence` is what the reader gets as text, and an argument
+ * that it does not contain is left out. The subject may be NULL. */
+MUST_CHECK enum err verb_json_phrase(struct buf *out, const struct phrase *p, const char *subject,
+                                     const char *sentence);

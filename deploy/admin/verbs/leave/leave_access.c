@@ -19,11 +19,12 @@ static enum err setting_run(struct verb *v, const char *param, const struct verb
 {
     struct verb_nested_end end;
     if (nested->members == NULL) {
-        return verb_fail(v, ERR_INVAL, param, "the text given for `%s` is not UTF-8", param);
+        return verb_fail(v, ERR_INVAL, param, CODED("value.not_utf8 field", "the text given for `%s` is not UTF-8"),
+                         param);
     }
     const enum err e = verb_nested_run(v, nested, &end);
     if (e != OK) {
-        return verb_fail(v, e, param, "%s", end.why);
+        return verb_fail(v, e, param, "%p", NESTED(phrase_in(&end.why)));
     }
     return OK;
 }

@@ -23,9 +23,11 @@ static enum err caller_check(struct verb *v, const struct verb_leave *l)
         return OK;
     }
     verb_code(v, "own_account");
-    return verb_fail(v, ERR_PERM, "address",
-                     "cannot mark your own user, or the user who created your token, as having left, because your "
-                     "token would stop working before the command finishes; ask another administrator");
+    return verb_fail(
+        v, ERR_PERM, "address",
+        CODED("leave_own",
+              "cannot mark your own user, or the user who created your token, as having left, because your "
+              "token would stop working before the command finishes; ask another administrator"));
 }
 
 static bool is_on_source(const Pb__ReadAccountResult *row)
@@ -39,10 +41,12 @@ static enum err local_require(struct verb *v, const char *param, const Pb__ReadA
         return OK;
     }
     verb_code(v, "remote_account");
-    return verb_fail(v, ERR_LOCKED, param,
-                     "the mail of %s is still on its old server, so folders cannot be copied from or to that mailbox, "
-                     "and the mailbox cannot be removed; wait until the account has been switched to this cluster",
-                     verb_safe(&v->arena, row->name));
+    return verb_fail(
+        v, ERR_LOCKED, param,
+        CODED("leave_moving address",
+              "the mail of %s is still on its old server, so folders cannot be copied from or to that mailbox, "
+              "and the mailbox cannot be removed; wait until the account has been switched to this cluster"),
+        verb_safe(&v->arena, row->name));
 }
 
 /* --- the forward --- */
@@ -73,9 +77,11 @@ static enum err target_check(struct verb *v, const struct verb_leave *l, const c
         return OK;
     }
     verb_code(v, "forward_reaches_nobody");
-    return verb_fail(v, ERR_INVAL, "forward",
-                     "cannot forward to %s: mail for that address reaches nobody, or only the user who is leaving",
-                     verb_safe(&v->arena, target));
+    return verb_fail(
+        v, ERR_INVAL, "forward",
+        CODED("leave_nobody address",
+              "cannot forward to %s: mail for that address reaches nobody, or only the user who is leaving"),
+        verb_safe(&v->arena, target));
 }
 
 /* A first run removes the user's own forward. But an administrator has chosen the forward of an earlier leaver, so it
@@ -91,8 +97,9 @@ static enum err earlier_forward_check(struct verb *v, const struct verb_leave *l
         return OK;
     }
     return verb_fail(v, ERR_INVAL, "forward",
-                     "the user has left earlier, and the mail is forwarded to %s; repeat --forward to keep that "
-                     "forward, or give it an empty value to end the forward",
+                     CODED("leave.has_forward address",
+                           "the user has left earlier, and the mail is forwarded to %s; repeat --forward to keep that "
+                           "forward, or give it an empty value to end the forward"),
                      verb_safe(&v->arena, forward.list[0]));
 }
 
@@ -120,7 +127,7 @@ static enum err colleague_find(struct verb *v, struct verb_leave *l, uint64_t te
     if (colleague == NULL || colleague->account == l->user.id.v || colleague->tenant != tenant_id) {
         verb_code(v, "no_colleague");
         return verb_fail(v, ERR_INVAL, "folders_to",
-                         "the folders can be copied only to another user of the same tenant");
+                         CODED("leave_colleague", "the folders can be copied only to another user of the same tenant"));
     }
     l->copy = (struct verb_folder_copy){
         l->user, {.id = {colleague->account}, .shard = {colleague->shard}}, verb_text_or(v, "folder", l->user.name)};
@@ -128,8 +135,10 @@ static enum err colleague_find(struct verb *v, struct verb_leave *l, uint64_t te
     if (strchr(l->copy.parent, '/') != NULL) {
         return verb_fail(
             v, ERR_INVAL, "folder",
-            "the copied folders need a parent folder, which is named after the leaving user's address by default, but "
-            "this address contains `/` and cannot be used as a folder name; specify a name with --folder");
+            CODED("leave.needs_folder",
+                  "the copied folders need a parent folder, which is named after the leaving user's address by "
+                  "default, but "
+                  "this address contains `/` and cannot be used as a folder name; specify a name with --folder"));
     }
     return OK;
 }
@@ -156,8 +165,9 @@ static enum err colleague_check(struct verb *v, struct verb_leave *l, const Pb__
     }
     verb_code(v, "colleague_quota");
     return verb_fail(v, ERR_LIMIT, "folders_to",
-                     "cannot copy the folders: the quota of %s is too small for the %" PRIu64
-                     " messages (%s in total) that must be copied; raise that quota first",
+                     CODED("leave_quota address messages size",
+                           "cannot copy the folders: the quota of %s is too small for the %" PRIu64
+                           " messages (%s in total) that must be copied; raise that quota first"),
                      verb_safe(&v->arena, row->name), l->counts.missing, verb_size_text(l->counts.missing_bytes, size));
 }
 
@@ -168,16 +178,20 @@ static void new_mail_warn(struct verb *v, const struct verb_leave *l)
     const struct verb_texts targets = verb_texts(v, "forward");
     for (size_t i = 0; i < targets.n; i++) {
         if (verb_address_is_unread(v, targets.list[i], l->user.name)) {
-            verb_warn(v,
+            verb_warn(
+                v,
+                CODED("leave.unread_forward address",
                       "nobody will read the mail that is forwarded to %s, because no user who can sign in has access "
-                      "to the mailboxes that receive it",
-                      verb_safe(&v->arena, targets.list[i]));
+                      "to the mailboxes that receive it"),
+                verb_safe(&v->arena, targets.list[i]));
         }
     }
     if (targets.n > 0 && verb_require(v, FEATURE_LEAVER_FORWARD) == ERR_UNSUPPORTED) {
-        verb_warn(v, "some nodes run an older version, so the forward cannot be limited to the user's personal mail. "
+        verb_warn(
+            v, CODED("leave.level",
+                     "some nodes run an older version, so the forward cannot be limited to the user's personal mail. "
                      "If a catch-all, rule or list later sends mail to this user, that mail will be forwarded too. To "
-                     "prevent that, upgrade all nodes and repeat the operation");
+                     "prevent that, upgrade all nodes and repeat the operation"));
     }
     if (targets.n == 0 && !l->remove && verb_mailbox_is_unread(v, l->user.name, l->user.name)) {
         verb_unread_warn(v, l->user.name);
@@ -187,15 +201,19 @@ static void new_mail_warn(struct verb *v, const struct verb_leave *l)
 static void stored_mail_warn(struct verb *v, const struct verb_leave *l)
 {
     if (l->copy.parent != NULL && verb_mailbox_is_unread(v, l->copy.to.name, l->user.name)) {
-        verb_warn(v,
+        verb_warn(
+            v,
+            CODED("leave.unread_folders address",
                   "nobody can read the folders that are copied to %s, because no user who can sign in has access to "
-                  "that mailbox",
-                  verb_safe(&v->arena, l->copy.to.name));
+                  "that mailbox"),
+            verb_safe(&v->arena, l->copy.to.name));
     }
     if (l->deleted_messages > 0) {
         verb_warn(v,
-                  "%" PRIu64 " messages will be deleted with the mailbox. If you copied the folders to another user "
-                  "earlier, any messages that arrived after that were not copied and will be lost",
+                  CODED("leave.deleted n",
+                        "%" PRIu64
+                        " messages will be deleted with the mailbox. If you copied the folders to another user "
+                        "earlier, any messages that arrived after that were not copied and will be lost"),
                   l->deleted_messages);
     }
 }
@@ -210,8 +228,10 @@ enum err verb_leave_check(struct verb *v, struct verb_leave *l)
         TRY(verb_require(v, FEATURE_LEAVERS));
         TRY(local_require(v, "address", row));
     } else if (is_on_source(row)) {
-        verb_warn(v, "the account is remote (its mail is still on the old server), and this command does not change "
-                     "the password, scripts or automatic reply on that server");
+        verb_warn(v,
+                  CODED("leave.remote",
+                        "the account is remote (its mail is still on the old server), and this command does not change "
+                        "the password, scripts or automatic reply on that server"));
     }
     TRY(verb_domain_owner(v, l->user.name, &domain));
     if (verb_require(v, FEATURE_LEAVER_FORWARD) != ERR_UNSUPPORTED) {

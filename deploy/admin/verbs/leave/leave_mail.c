@@ -27,10 +27,11 @@ static enum err mailbox_remove(struct verb *v, const struct verb_leave *l, uint6
     const enum err e = verb_user_remove(v, l->user.name, &r);
     if (e == ERR_LOCKED) {
         verb_code(v, "mail_queued");
-        return verb_fail(
-            v, e, "remove",
-            "the mailbox was not removed, because mail that it has sent or forwarded is still queued. All other steps "
-            "are done; repeat the operation once the queued mail has been delivered or dropped");
+        return verb_fail(v, e, "remove",
+                         CODED("leave_queued",
+                               "the mailbox was not removed, because mail that it has sent or forwarded is still "
+                               "queued. All other steps "
+                               "are done; repeat the operation once the queued mail has been delivered or dropped"));
     }
     return e;
 }
@@ -55,9 +56,11 @@ static enum err copy_and_remove(struct verb *v, struct verb_leave *l)
         verb_audit_forget(v->audit);
     }
     verb_code(v, "copy_incomplete");
-    return verb_fail(v, ERR_LOCKED, "remove",
-                     "the mailbox was not removed, because it kept changing while its folders were being copied, so "
-                     "the copy may be incomplete; repeat the operation later");
+    return verb_fail(
+        v, ERR_LOCKED, "remove",
+        CODED("leave_changing",
+              "the mailbox was not removed, because it kept changing while its folders were being copied, so "
+              "the copy may be incomplete; repeat the operation later"));
 }
 
 enum err verb_leave_mail(struct verb *v, struct verb_leave *l)

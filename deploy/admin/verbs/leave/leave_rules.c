@@ -47,7 +47,9 @@ void verb_leave_rules(struct verb *v, const struct verb_memberships *own)
 {
     bool complete = false;
     if (verb_redirects_visit(v, own, redirect_report, NULL, &complete) != OK || !complete) {
-        verb_warn(v, "the list of mail rules that redirect mail to this user may be incomplete, because some other "
-                     "users' mail rules were not searched");
+        verb_warn(v,
+                  CODED("leave.rules",
+                        "the list of mail rules that redirect mail to this user may be incomplete, because some other "
+                        "users' mail rules were not searched"));
     }
 }

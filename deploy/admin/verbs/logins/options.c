@@ -14,7 +14,7 @@ enum err verb_label_check(struct verb *v, const struct verb_param *p, const char
 {
     (void)out;
     if (!login_label_valid(slice_str(text))) {
-        return verb_refuse(v, p->name, LOGIN_LABEL_RULE);
+        return verb_refuse(v, p->name, CODED("value.label", LOGIN_LABEL_RULE));
     }
     return OK;
 }
@@ -30,7 +30,9 @@ enum err verb_expires_check(struct verb *v, const struct verb_param *p, const ch
         ms = 0;
     }
     if (ms <= now_ms) {
-        return verb_refuse(v, p->name, "--expires: expected an age such as 90d, or a future time such as 2040-06-30");
+        return verb_refuse(
+            v, p->name,
+            CODED("value.expiry", "--expires: expected an age such as 90d, or a future time such as 2040-06-30"));
     }
     *out = (ms + 999) / 1000;
     return OK;
@@ -65,8 +67,10 @@ enum err verb_protocols_check(struct verb *v, const struct verb_param *p, const 
 {
     (void)out;
     if (protocols_parse(slice_str(text)) == 0) {
-        return verb_refuse(v, p->name,
-                           "--protocols: expected imap, pop3, managesieve or submission, with commas between them");
+        return verb_refuse(
+            v, p->name,
+            CODED("value.protocols",
+                  "--protocols: expected imap, pop3, managesieve or submission, with commas between them"));
     }
     return OK;
 }

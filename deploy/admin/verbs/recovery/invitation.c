@@ -130,12 +130,16 @@ void verb_invitations_end_warn(struct verb *v, const char *administrator)
         return;
     }
     if (verb_setting_list(v, PB__SETTING_KIND__SETTING_RECOVERY, maker_invitation_count, &count) != OK) {
-        verb_warn(v, "any open invitations that this administrator created become invalid; the list of users shows "
-                     "whom to invite again");
-    } else if (count.open > 0) {
         verb_warn(v,
+                  CODED("invitation.ending_uncounted",
+                        "any open invitations that this administrator created become invalid; the list of users shows "
+                        "whom to invite again"));
+    } else if (count.open > 0) {
+        verb_warn(
+            v,
+            CODED("invitation.ending n",
                   "open invitations by this administrator that become invalid: %zu; the list of users shows whom to "
-                  "invite again",
-                  count.open);
+                  "invite again"),
+            count.open);
     }
 }

@@ -45,25 +45,29 @@ enum err verb_link_recipient_take(struct verb *v, const struct verb_recovery_use
     if (e != OK || !mail_address_valid(slice_str(address), MAIL_ADDRESS_PLAIN) ||
         mail_address_is_srs(slice_str(address))) {
         verb_code(v, "bad_recipient");
-        return verb_fail(v, ERR_INVAL, "to", "expected one address, such as name@example.org");
+        return verb_fail(v, ERR_INVAL, "to",
+                         CODED("link_bad_recipient", "expected one address, such as name@example.org"));
     }
     TRY(verb_recovery_address_make(v, u, address, out, &own));
     if (own) {
         verb_code(v, "own_mailbox");
         return verb_fail(v, ERR_INVAL, "to",
-                         "the link must go to an address that does not deliver to the user's own mailbox");
+                         CODED("link_own_mailbox",
+                               "the link must go to an address that does not deliver to the user's own mailbox"));
     }
     const Pb__ReadResolveResult *resolved = NULL;
     if (out->holder != 0) {
         TRY(verb_resolve(v, address, &resolved));
     }
     if (verb_resolved_is_large(resolved)) { /* The holder would not change with the list's members. */
-        return verb_fail(v, ERR_INVAL, "to",
-                         "an invitation or recovery link cannot be sent to a large list of recipients");
+        return verb_fail(
+            v, ERR_INVAL, "to",
+            CODED("link_large_list", "an invitation or recovery link cannot be sent to a large list of recipients"));
     }
     if (out->holder != 0 && u->role != ROLE_USER) { /* a weaker administrator may be able to read that mailbox */
         verb_code(v, "hosted_recipient");
-        return verb_fail(v, ERR_INVAL, "to", "an administrator's link must go to an address that is not hosted here");
+        return verb_fail(v, ERR_INVAL, "to",
+                         CODED("link_hosted", "an administrator's link must go to an address that is not hosted here"));
     }
     return OK;
 }
@@ -74,15 +78,17 @@ enum err verb_link_url_require(struct verb *v, const struct config *c)
         return OK;
     }
     verb_code(v, "no_api_url");
-    return verb_fail(v, ERR_LOCKED, NULL, "links need the console's public address: the operator has to set api.url");
+    return verb_fail(v, ERR_LOCKED, NULL,
+                     CODED("link_no_url", "links need the console's public address: the operator has to set api.url"));
 }
 
 void verb_link_loopback_warn(struct verb *v)
 {
     SCOPED(config_fini) struct config config = {0};
     if (verb_config(v, &config) == OK && console_url_is_loopback(config.api_url)) {
-        verb_warn(v, "mailed links will not work on other machines, because api.url is a loopback address; the "
-                     "operator must set api.url to the console's public address");
+        verb_warn(v, CODED("link_loopback",
+                           "mailed links will not work on other machines, because api.url is a loopback address; the "
+                           "operator must set api.url to the console's public address"));
     }
 }
 
@@ -190,7 +196,8 @@ static enum err link_add_edit(struct verb *v, Pb__Recovery *io, void *user)
     if (made->row.kind != LINK_RESET || !made->mailed) {
         verb_recovery_links_drop(io, made->row.kind);
     } else if (io->confirmed == NULL || strcmp(io->confirmed->address, to) != 0) {
-        return verb_fail(v, ERR_LOCKED, NULL, "the recovery address has just been changed; try again");
+        return verb_fail(v, ERR_LOCKED, NULL,
+                         CODED("link_address_changed", "the recovery address has just been changed; try again"));
     }
     io->links[io->n_links++] = &made->row;
     if (made->row.kind == LINK_INVITATION) {
@@ -267,13 +274,15 @@ enum err verb_link_give(struct verb *v, const struct verb_recovery_user *u, stru
 {
     io->mailed = io->to != NULL && (io->kind == LINK_CONFIRMATION || verb_recovery_may_mail(u));
     if (io->anonymous && !io->mailed) {
-        return verb_fail_on(v, ERR_PERM, NULL, u->user.name, VERB_LINK_WITHHELD);
+        return verb_fail_on(v, ERR_PERM, NULL, u->user.name, "%p", NESTED(VERB_LINK_WITHHELD));
     }
     struct verb_mail_id id = verb_mail_id_make();
     TRY(link_store(v, u, id.text, io));
     if (!io->mailed && (io->to != NULL || io->kind == LINK_RESET)) {
-        verb_warn(v, "the link was not mailed, because this administrator has no second factor; give the link to the "
-                     "administrator yourself, by some means other than mail");
+        verb_warn(
+            v, CODED("link_not_mailed",
+                     "the link was not mailed, because this administrator has no second factor; give the link to the "
+                     "administrator yourself, by some means other than mail"));
     }
     if (!io->mailed) {
         return OK;
@@ -292,7 +301,8 @@ enum err verb_link_give_reset(struct verb *v, const struct verb_recovery_user *u
     TRY(verb_recovery_address_counts(v, u, u->has.confirmed, &counts));
     const bool needs_address = io->anonymous || verb_recovery_may_mail(u);
     if (needs_address && !counts) {
-        return verb_fail_on(v, ERR_NOTFOUND, "address", u->user.name, "the user has no confirmed recovery address");
+        return verb_fail_on(v, ERR_NOTFOUND, "address", u->user.name,
+                            CODED("link_no_address", "the user has no confirmed recovery address"));
     }
     io->kind = LINK_RESET;
     io->to = u->has.confirmed;

@@ -7,7 +7,7 @@
 #define LINK_RESET PB__RECOVERY_LINK__KIND__RESET
 #define LINK_CONFIRMATION PB__RECOVERY_LINK__KIND__CONFIRMATION
 
-#define VERB_LINK_WITHHELD "no link is mailed for an administrator without a second factor"
+#define VERB_LINK_WITHHELD PHRASE("link_withheld", "no link is mailed for an administrator without a second factor")
 
 #define VERB_LINK_TO_PARAM(use, help)                                                                                  \
     {                                                                                                                  \

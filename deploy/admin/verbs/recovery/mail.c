@@ -140,7 +140,7 @@ enum err verb_recovery_mail_link(struct verb *v, const struct verb_recovery_user
         return OK;
     }
     verb_code(v, "bad_recipient");
-    return verb_fail(v, ERR_INVAL, NULL, "no user or alias has the address %s", to);
+    return verb_fail(v, ERR_INVAL, NULL, CODED("link_nobody address", "no user or alias has the address %s"), to);
 }
 
 void verb_recovery_mail_notice(struct verb *v, const struct verb_recovery_user *u, const char *name,
@@ -149,6 +149,7 @@ void verb_recovery_mail_notice(struct verb *v, const struct verb_recovery_user *
     struct letter l = {.about = u, .name = name, .address = recovery_address, .id = verb_mail_id_make()};
     const enum err e = letter_send(v, &l, u->user.name);
     if (e != OK) {
-        verb_warn(v, "cannot deliver the notification to the user's mailbox: %s", err_text(e));
+        verb_warn(v, CODED("link_notice_failed error", "cannot deliver the notification to the user's mailbox: %p"),
+                  NESTED_ERR(e));
     }
 }

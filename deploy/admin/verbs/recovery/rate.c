@@ -34,8 +34,9 @@ static enum err rate_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
     const int64_t from_s = stored != NULL && stored->until_s > now_s ? stored->until_s : now_s;
     if (from_s - now_s > (c->rate->burst - 1) * c->rate->pause_s) {
         verb_code(v, "too_many_links");
-        return verb_fail(v, ERR_THROTTLED, NULL,
-                         "too many links for invitations or recovery were mailed; try again in an hour");
+        return verb_fail(
+            v, ERR_THROTTLED, NULL,
+            CODED("link_rate", "too many links for invitations or recovery were mailed; try again in an hour"));
     }
     c->value.until_s = from_s + c->rate->pause_s;
     op->setting->link_rate = &c->value;
@@ -72,7 +73,8 @@ static enum err sending_limits_take(struct verb *v, const struct verb_user_row *
         return OK;
     }
     verb_code(v, "sending_limit");
-    return verb_fail(v, ERR_THROTTLED, NULL, "the user's outgoing mail is held, or a sending limit is reached");
+    return verb_fail(v, ERR_THROTTLED, NULL,
+                     CODED("link_sending_limit", "the user's outgoing mail is held, or a sending limit is reached"));
 }
 
 /* Each customer has its own count of a recipient, so none can use up another's. */

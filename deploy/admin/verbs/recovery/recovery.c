@@ -146,13 +146,15 @@ enum err verb_recovery_require_open(struct verb *v, const struct verb_recovery_u
     TRY(verb_require(v, FEATURE_RECOVERY));
     if (u->external) {
         verb_code(v, "external_password");
-        return verb_fail(v, ERR_PERM, NULL,
-                         "no password can be set for this user, because another server authenticates the user or the "
-                         "password is turned off");
+        return verb_fail(
+            v, ERR_PERM, NULL,
+            CODED("link_external",
+                  "no password can be set for this user, because another server authenticates the user or the "
+                  "password is turned off"));
     }
     if (!verb_recovery_is_open(u)) {
         verb_code(v, "disabled");
-        return verb_fail(v, ERR_LOCKED, NULL, "the user is disabled or suspended");
+        return verb_fail(v, ERR_LOCKED, NULL, CODED("link_disabled", "the user is disabled or suspended"));
     }
     return OK;
 }
@@ -216,7 +218,8 @@ enum err verb_recovery_warn(struct verb *v, const char *name)
     Pb__Setting *stored;
     TRY(verb_setting_get(v, KIND, name, &stored));
     if (stored != NULL && stored->recovery->confirmed != NULL) {
-        verb_warn(v, "the user's recovery address can still be used to reset the password");
+        verb_warn(v,
+                  CODED("link_address_stays", "the user's recovery address can still be used to reset the password"));
     }
     return OK;
 }

@@ -103,10 +103,13 @@ enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit, P
     struct verb_setting_owner subject = {.name = NULL};
     TRY(verb_limit_subject(v, &subject));
     if (editing.total && subject.user != NULL) {
-        return verb_refuse(v, "total", "--total can be used only with a domain or with --all");
+        return verb_refuse(v, "total",
+                           CODED("limit.total_scope", "--total can be used only with a domain or with --all"));
     }
     if (edit->values[LIMIT_SPAM_HOUR] != NULL && editing.total) {
-        return verb_refuse(v, "spam_hour", "--spam-hour applies to each user, and cannot be used with --total");
+        return verb_refuse(
+            v, "spam_hour",
+            CODED("limit.total_spam", "--spam-hour applies to each user, and cannot be used with --total"));
     }
     if (edit->values[LIMIT_SPAM_HOUR] != NULL) {
         TRY(verb_require(v, FEATURE_OUTGOING_SPAM));
@@ -119,5 +122,6 @@ enum err verb_limit_change(struct verb *v, const struct verb_limit_edit *edit, P
     if (e == ERR_EXISTS) {
         e = ERR_NOTFOUND;
     }
-    return verb_missing(v, e, subject.name, "no such limit is set (see `pillarbox ctl limit list`)");
+    return verb_missing(v, e, subject.name,
+                        PHRASE("no_limit", "no such limit is set (see `pillarbox ctl limit list`)"));
 }

@@ -11,6 +11,7 @@
 #include "proto/mail/queue_forward.h"
 #include "proto/message/mail_address.h"
 #include "proto/schema/queue_admin.pb-c.h"
+#include "storage/mailbox/pb.h"
 
 #define LAYERS_MAX 3
 
@@ -121,6 +122,7 @@ enum err verb_limit_use_read(struct verb *v, const struct verb_setting_owner *su
     *out = (struct verb_limit_use){.held = ""};
     if (subject->user != NULL) {
         out->held = all.list[all.n - 1].counts->held;
+        out->held_phrase = phrase_of_stored(pb_slice(all.list[all.n - 1].counts->held_phrase), out->held);
     }
     for (enum limit_kind kind = 0; kind < LIMIT_KINDS; kind++) {
         const struct verb_limit_row row = each_row(&all, kind);
@@ -201,7 +203,8 @@ static struct verb_value number_or_none(const char *cell, const uint32_t *number
 
 void verb_limit_use_give(struct verb *v, const struct verb_limit_use *use)
 {
-    VERB_FIELDS(v, {"held", .text = use->held, .hidden = use->held[0] == '\0' ? FORM_TABLE : 0});
+    VERB_FIELDS(
+        v, {"held", .text = use->held, .phrase = use->held_phrase, .hidden = use->held[0] == '\0' ? FORM_TABLE : 0});
     verb_list(v, "limits");
     for (const struct verb_limit_row *r = use->rows; r < use->rows + use->n_rows; r++) {
         char max[16];

@@ -14,6 +14,7 @@ struct verb_limit_row {
 /* It points into the arena. */
 struct verb_limit_use {
     const char *held;                            /* why the user's account is held, or "" */
+    const struct phrase *held_phrase;            /* May be NULL. */
     struct verb_limit_row rows[4 * LIMIT_KINDS]; /* each user's, and the totals of the three layers */
     size_t n_rows;
 };

@@ -7,7 +7,8 @@
 #include "proto/schema/queue_admin.pb-c.h"
 
 #define VERB_QUEUE_STATES (PB__QUEUE_ITEM__STATE__QUOTA + 1)
-#define VERB_QUEUE_NO_MESSAGE "no such mail is in the queue (`pillarbox ctl trace ID` shows what happened to it)"
+#define VERB_QUEUE_NO_MESSAGE                                                                                          \
+    PHRASE("no_queued_mail", "no such mail is in the queue (`pillarbox ctl trace ID` shows what happened to it)")
 
 /* --- parameters (queue_filter.c) --- */
 

@@ -248,7 +248,7 @@ static enum err tenant_change_begin(struct verb *v, struct queue_change *ch)
     const char *tenant = verb_text(v, "tenant");
     ch->whole_tenant = true;
     TRY(verb_missing(v, verb_queue_tenant_store(v, tenant, ch), tenant, VERB_NO_TENANT));
-    verb_say(v, "tenant %s: %s", actions[ch->how].done, tenant);
+    verb_say(v, CODED("queue.tenant_changed action tenant", "tenant %s: %s"), actions[ch->how].done, tenant);
     if (ch->how == PB__OP_QUEUE_CHANGE__HOW__HOLD) {
         ch->reason = QUEUE_TENANT_HOLD_REASON;
         TRY(verb_queue_shards(v, change_shard, ch));
@@ -278,10 +278,13 @@ static void change_give(struct verb *v, const struct queue_change *ch)
     }
     verb_end(v);
     if (ch->recipients > 0 || ch->accounts == 0) {
-        verb_say(v, "recipients %s: %" PRIu64, actions[ch->how].done, ch->recipients);
+        verb_say(v, CODED("queue.recipients_changed action recipients", "recipients %s: %" PRIu64),
+                 actions[ch->how].done, ch->recipients);
     }
     if (ch->pending > 0) {
-        verb_say(v, "queue entries that are being sent, and are %s if that attempt fails: %" PRIu64,
+        verb_say(v,
+                 CODED("queue.pending action entries",
+                       "queue entries that are being sent, and are %s if that attempt fails: %" PRIu64),
                  actions[ch->how].done, ch->pending);
     }
 }
@@ -303,10 +306,12 @@ static enum err change_fail_unfound(struct verb *v, const struct queue_change *c
     if (handoffs > 0) {
         return verb_fail_on(
             v, ERR_LOCKED, "id", filter.id,
-            "the message is queued for delivery to a local mailbox, and cannot be changed by this command");
+            CODED("queue.local_message",
+                  "the message is queued for delivery to a local mailbox, and cannot be changed by this command"));
     }
     return verb_missing(v, ERR_NOTFOUND, filter.id,
-                        verb_form(v) == FORM_DATA ? "no such mail is in the queue" : VERB_QUEUE_NO_MESSAGE);
+                        verb_form(v) == FORM_DATA ? PHRASE("queue.nothing_selected", "no such mail is in the queue")
+                                                  : VERB_QUEUE_NO_MESSAGE);
 }
 
 /* Says what is left to do. */
@@ -318,41 +323,59 @@ static enum err change_advise(struct verb *v, const struct queue_change *ch)
         return change_fail_unfound(v, ch);
     }
     if (ch->left > 0 && ch->filter.state == PB__QUEUE_ITEM__STATE__SCHEDULED) {
-        verb_warn(v,
+        verb_warn(
+            v,
+            CODED("queue.remote_left recipients",
                   "%" PRIu64
                   " recipients were not changed, because they are on other servers. Scheduled mail for other servers "
-                  "has the state `waiting`, not `scheduled`; select the state `waiting` to change it",
-                  ch->left);
+                  "has the state `waiting`, not `scheduled`; select the state `waiting` to change it"),
+            ch->left);
     } else if (ch->left > 0) {
-        verb_warn(v,
+        verb_warn(
+            v,
+            CODED("queue.local_left recipients",
                   "%" PRIu64
-                  " local recipients were not changed; to change them, select the state `scheduled` or a message id",
-                  ch->left);
+                  " local recipients were not changed; to change them, select the state `scheduled` or a message id"),
+            ch->left);
     }
     if (ch->met_held_account && verb_form(v) == FORM_DATA) {
-        verb_warn(v,
-                  "a held account stays held: its outgoing mail is not sent until the provider releases the account");
+        verb_warn(
+            v,
+            CODED("queue.account_held_by_provider",
+                  "a held account stays held: its outgoing mail is not sent until the provider releases the account"));
     } else if (ch->met_held_account) {
-        verb_warn(v, "some of the selected mail belongs to an account that is on hold, and this command does not lift "
+        verb_warn(
+            v, CODED("queue.account_held",
+                     "some of the selected mail belongs to an account that is on hold, and this command does not lift "
                      "the hold. The account's outgoing mail will not be sent until you run `pillarbox ctl queue "
-                     "release --from USER` (`pillarbox ctl queue status` lists the held accounts)");
+                     "release --from USER` (`pillarbox ctl queue status` lists the held accounts)"));
     }
     if (ch->met_journal && verb_form(v) == FORM_DATA) {
-        verb_warn(v, "journal copies were not changed, because only the provider's explicit request changes them");
+        verb_warn(v,
+                  CODED("queue.journal_spared",
+                        "journal copies were not changed, because only the provider's explicit request changes them"));
     } else if (ch->met_journal) {
-        verb_warn(v, "journal copies were not changed; to change them, repeat the command with --journal");
+        verb_warn(v, CODED("queue.journal_left",
+                           "journal copies were not changed; to change them, repeat the command with --journal"));
     }
     if (ch->met_quarantined) {
-        verb_warn(v, "mail that a milter has quarantined stays held; to release it, select the state `held` or its id");
+        verb_warn(
+            v,
+            CODED("queue.quarantine_left",
+                  "mail that a milter has quarantined stays held; to release it, select the state `held` or its id"));
     }
     if (ch->met_held_tenant) {
-        verb_warn(v, "the mail of a held tenant stays held; release the tenant, or release individual messages by "
-                     "their ids; if its domain was removed, select that domain as the sender");
+        verb_warn(v,
+                  CODED("held_tenant",
+                        "the mail of a held tenant stays held; release the tenant, or release individual messages by "
+                        "their ids; if its domain was removed, select that domain as the sender"));
     }
     if (ch->busy > 0) {
         return verb_fail(v, ERR_LOCKED, NULL,
-                         "%" PRIu64 " queue entries are being sent or moved to another shard, and were not changed; "
-                         "repeat the command in a moment",
+                         CODED("queue.busy entries",
+                               "%" PRIu64
+                               " queue entries are being sent or moved to another shard, and were not changed; "
+                               "repeat the command in a moment"),
                          ch->busy);
     }
     if ((ch->met_held_account || ch->met_held_tenant) && wants_sending) {
@@ -387,13 +410,14 @@ static enum err state_check(struct verb *v, const struct queue_change *ch)
     }
     if ((actions[ch->how].handoff_states & (1u << ch->filter.state)) == 0) {
         return verb_refuse(v, "state",
-                           "the `state` filter selects queued mail for local mailboxes, which is delivered "
-                           "automatically and cannot be changed by this command");
+                           CODED("queue.local_state",
+                                 "the `state` filter selects queued mail for local mailboxes, which is delivered "
+                                 "automatically and cannot be changed by this command"));
     }
     if (!selects_whole_messages(&ch->filter)) {
-        return verb_refuse(
-            v, "state",
-            "a scheduled message can be changed only for all its local recipients at once; omit the recipient filter");
+        return verb_refuse(v, "state",
+                           CODED("queue.scheduled_recipients", "a scheduled message can be changed only for all its "
+                                                               "local recipients at once; omit the recipient filter"));
     }
     return OK;
 }
@@ -409,9 +433,11 @@ enum err verb_queue_change(struct verb *v, Pb__OpQueueChange__How how)
     ch.selection = verb_text_of(&v->arena, selection_describe, v);
     TRY(verb_queue_filter(v, &ch.filter));
     if (verb_given(v, "all") != verb_queue_filter_is_empty(&ch.filter)) {
-        return verb_refuse(v, "all",
-                           "say which mail to change: specify a message id, filters or --all; --all cannot be combined "
-                           "with an id or a filter");
+        return verb_refuse(
+            v, "all",
+            CODED("queue.needs_selection",
+                  "say which mail to change: specify a message id, filters or --all; --all cannot be combined "
+                  "with an id or a filter"));
     }
     TRY(state_check(v, &ch));
     if (ch.filter.senders != NULL && ch.filter.kinds == 0 &&

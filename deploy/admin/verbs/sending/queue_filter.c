@@ -23,10 +23,12 @@ enum err verb_queue_id_check(struct verb *v, const struct verb_param *p, const c
 {
     (void)out;
     if (text[0] == '\0' || text[0] == '-') {
-        return verb_misuse(v, p->name, "the value must be a message id");
+        return verb_misuse(v, p->name, CODED("queue.bad_id", "the value must be a message id"));
     }
     if (mail_address_has_at(slice_str(text))) {
-        return verb_refuse(v, p->name, "to select mail by address, put --from or --to before the address");
+        return verb_refuse(
+            v, p->name,
+            CODED("queue.address_as_id", "to select mail by address, put --from or --to before the address"));
     }
     return OK;
 }
@@ -45,7 +47,8 @@ enum err verb_queue_to_check(struct verb *v, const struct verb_param *p, const c
 {
     (void)out;
     if (!mail_address_has_at(slice_str(text)) || mail_address_is_whole_domain(text)) {
-        return verb_refuse(v, p->name, "--to must be an address; to select a whole domain, use --domain");
+        return verb_refuse(v, p->name,
+                           CODED("queue.bad_to", "--to must be an address; to select a whole domain, use --domain"));
     }
     return OK;
 }
@@ -58,9 +61,11 @@ enum err verb_queue_site_check(struct verb *v, const struct verb_param *p, const
         *out_site = queue_site_of(slice_str(text));
     }
     if (*out_site == 0) {
-        return verb_refuse(v, p->name,
-                           "--site must be the name of a destination (a smarthost or a set of MX hosts), or its number "
-                           "as `queue show` prints it");
+        return verb_refuse(
+            v, p->name,
+            CODED("queue.bad_site",
+                  "--site must be the name of a destination (a smarthost or a set of MX hosts), or its number "
+                  "as `queue show` prints it"));
     }
     return OK;
 }
@@ -75,7 +80,8 @@ enum err verb_queue_state_check(struct verb *v, const struct verb_param *p, cons
     }
     return verb_refuse(
         v, p->name,
-        "--state must be `ready`, `waiting`, `sending`, `held`, `notice`, `handoff`, `scheduled` or `quota`");
+        CODED("queue.bad_state",
+              "--state must be `ready`, `waiting`, `sending`, `held`, `notice`, `handoff`, `scheduled` or `quota`"));
 }
 
 enum err verb_queue_reason_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)
@@ -84,7 +90,8 @@ enum err verb_queue_reason_check(struct verb *v, const struct verb_param *p, con
     const size_t bytes = utf8_valid_bytes(slice_str(text), &stop);
     (void)out;
     if (stop != UTF8_END || bytes == 0 || text[0] == '-' || bytes > QUEUE_REPLY_BYTES_MAX || !verb_printable(text)) {
-        return verb_refuse(v, p->name, "--reason must be one line of up to 500 bytes of UTF-8");
+        return verb_refuse(v, p->name,
+                           CODED("queue.bad_reason", "--reason must be one line of up to 500 bytes of UTF-8"));
     }
     return OK;
 }

@@ -223,7 +223,9 @@ enum err verb_queue_items_page(struct verb *v, verb_item_say say)
     struct verb_queue_read *read = &p.listing.read;
     char next[2 * CURSOR_BYTES + 1] = "";
     if (after.n != 0 && (after.n != 2 * CURSOR_BYTES || !hex_decode(after, p.cursor))) {
-        return verb_refuse(v, "after", "the cursor is not valid; use the one that the previous page returned");
+        return verb_refuse(
+            v, "after",
+            CODED("page.bad_cursor", "the cursor is not valid; use the one that the previous page returned"));
     }
     TRY(verb_queue_filter(v, &p.listing.filter));
     TRY(verb_queue_read_begin(v, read));

@@ -49,7 +49,9 @@ static enum err release_account(struct verb *v, struct shard_id shard, const Pb_
     r->accounts++;
     const uint64_t recipients = counts.recipients[PB__QUEUE_ITEM__STATE__ANY];
     VERB_ROW(v, {"user", .text = held->name}, {"recipients", .number = recipients});
-    verb_say(v, "account released: %s (queued recipients: %" PRIu64 ")", verb_safe(&v->arena, held->name), recipients);
+    verb_say(
+        v, CODED("queue.account_released address recipients", "account released: %s (queued recipients: %" PRIu64 ")"),
+        verb_safe(&v->arena, held->name), recipients);
     return OK;
 }
 
@@ -76,9 +78,11 @@ enum err verb_queue_release_accounts(struct verb *v, const char *from, uint64_t 
     verb_list(v, "released");
     enum err e = verb_queue_shards(v, release_shard, &r);
     if (r.total_stays) {
-        verb_warn(v, "the account's next message may be held too. The hold was caused by a sending limit that all "
-                     "users of the domain or the cluster share, and the count for that limit is not reset when an "
-                     "account is released (see `pillarbox ctl limit show`)");
+        verb_warn(v,
+                  CODED("queue.may_hold_again",
+                        "the account's next message may be held too. The hold was caused by a sending limit that all "
+                        "users of the domain or the cluster share, and the count for that limit is not reset when an "
+                        "account is released (see `pillarbox ctl limit show`)"));
     }
     *out_n = r.accounts;
     return e;

@@ -105,8 +105,10 @@ static enum err scope_new(struct verb *v, const struct verb_principal *who, Pb__
     scope->domains = domains;
     enum err e = scope_fill(v, who, scope);
     if (e == ERR_LIMIT) {
-        return verb_fail(v, ERR_LIMIT, NULL,
-                         "the tenant has too many domains for this request; use a token whose scope is one domain");
+        return verb_fail(
+            v, ERR_LIMIT, NULL,
+            CODED("queue.many_domains",
+                  "the tenant has too many domains for this request; use a token whose scope is one domain"));
     }
     TRY(e);
     qsort(domains, scope->n_domains, sizeof(Pb__ScopeDomain *), scope_domains_compare);

@@ -35,7 +35,7 @@ static enum err shard_report(struct verb *v, struct shard_id shard, enum err e)
 {
     char where[WHERE_BYTES];
     if (lacks_leader(v, e)) {
-        return verb_fail_on(v, e, NULL, shard_words(shard, where), NO_LEADER SEE_STATUS);
+        return verb_fail_on(v, e, NULL, shard_words(shard, where), CODED("queue.no_leader", NO_LEADER SEE_STATUS));
     }
     return verb_report(v, e, shard_words(shard, where));
 }
@@ -120,7 +120,8 @@ enum err verb_queue_read_shard(struct verb *v, struct shard_id shard, void *read
     }
     r->missing[shard.v] = true;
     r->n_missing++;
-    verb_warn_on(v, shard_words(shard, where), NO_LEADER ", so its mail is left out" SEE_STATUS);
+    verb_warn_on(v, shard_words(shard, where),
+                 CODED("queue.shard_left_out", NO_LEADER ", so its mail is left out" SEE_STATUS));
     return OK;
 }
 

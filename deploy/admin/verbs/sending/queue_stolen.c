@@ -211,9 +211,8 @@ static enum err stolen_hold_elsewhere(struct verb *v, struct stolen *s)
     s->handoffs = read.handoffs;
     TRY(verb_queue_shards(v, verb_queue_read_shard, &read));
     if (!s->dry_run && (s->change.busy > 0 || read.n_missing > 0)) {
-        verb_warn(
-            v,
-            "some mail that the user has forwarded may not be held yet; repeat the command to put that mail on hold");
+        verb_warn(v, CODED("secure.forwards_not_held", "some mail that the user has forwarded may not be held yet; "
+                                                       "repeat the command to put that mail on hold"));
     }
     return OK;
 }
@@ -233,9 +232,11 @@ enum err verb_queue_hold_stolen(struct verb *v, const struct account_ref *user, 
     s.change.filter.account = user->id.v;
     TRY(stolen_shard(v, user->shard, &s));
     if (s.change.busy > 0) {
-        return verb_fail(v, ERR_UNAVAILABLE, NULL,
-                         "the account's queued mail is being moved to another shard, and cannot be put on hold yet; "
-                         "repeat the command in a moment");
+        return verb_fail(
+            v, ERR_UNAVAILABLE, NULL,
+            CODED("secure.queue_moving",
+                  "the account's queued mail is being moved to another shard, and cannot be put on hold yet; "
+                  "repeat the command in a moment"));
     }
     TRY(stolen_hold_elsewhere(v, &s));
     *out = s.found;

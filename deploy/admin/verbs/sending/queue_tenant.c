@@ -110,7 +110,8 @@ enum err verb_queue_tenant_guard(struct verb *v, const char *param)
         return OK;
     }
     verb_code(v, "sending_restricted");
-    return verb_fail(v, ERR_PERM, param, "your outgoing mail is on hold, so only your provider can do this");
+    return verb_fail(v, ERR_PERM, param,
+                     CODED("tenant_held", "your outgoing mail is on hold, so only your provider can do this"));
 }
 
 struct tenant_hold_change {
@@ -194,8 +195,8 @@ static enum err held_tenant_emit(struct verb *v, const Pb__Setting *setting, voi
     }
     VERB_ROW(v, {"tenant", .text = t->name}, {"since", .number = hold->since_ms}, {"reason", .text = reason});
     if (verb_form(v) == FORM_LINES) {
-        verb_say(v, "held tenant: %s since %s: %s", t->name, verb_queue_time(hold->since_ms, since),
-                 verb_safe(&v->arena, reason));
+        verb_say(v, CODED("queue.held_tenant tenant since comment", "held tenant: %s since %s: %s"), t->name,
+                 verb_queue_time(hold->since_ms, since), verb_safe(&v->arena, reason));
     }
     return OK;
 }

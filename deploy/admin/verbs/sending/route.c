@@ -116,7 +116,7 @@ enum err verb_kinds_check(struct verb *v, const struct verb_param *p, const char
 {
     uint32_t kinds;
     if (queue_kinds_parse(slice_str(text), &kinds) != OK) {
-        return verb_refuse(v, p->name, "each entry of --kind must be " QUEUE_KIND_WORDS);
+        return verb_refuse(v, p->name, CODED("route.bad_kind", "each entry of --kind must be " QUEUE_KIND_WORDS));
     }
     *out = kinds;
     return OK;

@@ -2,6 +2,7 @@
 #include "deploy/admin/verbs/sending/trace.h"
 #include "proto/base/scope.h"
 #include "proto/mail/trace_id.h"
+#include "storage/mailbox/pb.h"
 #include "storage/queue/queue_scope.h"
 
 #define DETAILS_BYTES_MAX (1024 * 1024)
@@ -24,7 +25,8 @@ const struct verb_cell verb_trace_cells[] = {
     {"status", CELL_TEXT, "Enhanced status code of the delivery attempt.", .only = FORM_JSON},
     {"reply", CELL_TEXT, "Text of the reply to the delivery attempt.", .only = FORM_JSON},
     {"tls", CELL_TEXT, "TLS encryption that was used for the connection.", .only = FORM_JSON},
-    {"reason", CELL_TEXT, "Reason why the mail was put on hold, or why an operator changed it.", .only = FORM_JSON},
+    {"reason", CELL_TEXT, "Reason why the mail was put on hold, or why an operator changed it.", .only = FORM_JSON,
+     .coded = true},
     {"due", CELL_TIME_MS, "Time of the next delivery attempt.", .only = FORM_JSON},
     {"message_id", CELL_TEXT, "Value of the message's Message-ID field, without the angle brackets.",
      .only = FORM_JSON},
@@ -153,17 +155,17 @@ enum err verb_trace_give(struct verb *v, const Pb__TraceEvent *event, struct sha
         details = sentence;
     }
     if (verb_form(v) == FORM_LINES) {
-        verb_say(v, "%s  %-16s  %-12s  %s", verb_queue_time(ms, time), verb_safe(&arena, event->id),
-                 kind_name(event->kind), verb_safe(&arena, details));
+        verb_say(v, CODED("trace.event time id event details", "%s  %-16s  %-12s  %s"), verb_queue_time(ms, time),
+                 verb_safe(&arena, event->id), kind_name(event->kind), verb_safe(&arena, details));
     }
     VERB_ROW(v, {"time", .number = ms}, {"id", .text = event->id}, {"event", .text = kind_name(event->kind)},
              {"details", .text = details}, {"shard", .number = verb_is_scoped(v) ? 0 : shard.v},
              {"from", .text = event->sender}, {"user", .text = user},
              {"to", .texts = event->recipients, .n = event->n_recipients}, {"host", .text = reply->host},
              {"status", .text = reply->status}, {"reply", .text = reply->text}, {"tls", .text = event->tls},
-             {"reason", .text = event->reason}, {"due", .number = event->due_ms},
-             {"message_id", .text = event->message_id}, {"account", .text = event->account},
-             {"folder", .text = event->folder}, {"sentence", .text = sentence},
+             {"reason", .text = event->reason, .phrase = phrase_of_stored(pb_slice(event->phrase), event->reason)},
+             {"due", .number = event->due_ms}, {"message_id", .text = event->message_id},
+             {"account", .text = event->account}, {"folder", .text = event->folder}, {"sentence", .text = sentence},
              {"header_from", .text = event->header_from}, {"via", .text = verb_trace_via(event)},
              {"junk_cause", .text = junk_cause_name(event->junk_cause)},
              {"refusal_cause", .text = refusal_cause_name(event)}, {"not_forwarded", .flag = event->not_forwarded},

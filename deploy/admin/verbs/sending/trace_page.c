@@ -110,7 +110,9 @@ enum err verb_trace_page(struct verb *v, const Pb__ReadTrace *req)
     struct newest p = {.req = *req, .room = u64_min(verb_page_limit(v), VERB_PAGE_ROWS_MAX) + 1};
     memset(p.before, 0xff, sizeof(p.before));
     if (after.n != 0 && (after.n != 2 * PLACE_BYTES || !hex_decode(after, p.before))) {
-        return verb_refuse(v, "after", "the cursor is not valid; use the one that the previous page returned");
+        return verb_refuse(
+            v, "after",
+            CODED("page.bad_cursor", "the cursor is not valid; use the one that the previous page returned"));
     }
     p.req.backwards = true;
     if (p.req.until_ms == 0 || get_be64(p.before) < p.req.until_ms) {

@@ -56,34 +56,38 @@ static bool has_one_of(const struct rule *rule, enum rule_part first, enum rule_
     return first <= last;
 }
 
-const char *rule_problem(const struct rule *rule, enum rule_part *out_part)
+const struct phrase *rule_problem(const struct rule *rule, enum rule_part *out_part)
 {
     for (enum rule_part part = 0; part < RULE_PARTS; part++) {
         if ((part == RULE_NAME || rule->parts[part] != NULL) && !text_is_valid(rule->parts[part])) {
             *out_part = part;
-            return "each text in a rule must be one line that is not blank, with up to 500 bytes of UTF-8";
+            return PHRASE("rule_text",
+                          "each text in a rule must be one line that is not blank, with up to 500 bytes of UTF-8");
         }
         if (part_is_exact(part) && rule->parts[part] != NULL && !is_address_or_domain(rule->parts[part])) {
             *out_part = part;
-            return "an exact-match condition must be a whole address such as ann@example.org, or a domain such as "
-                   "@example.org";
+            return PHRASE(
+                "rule_exact",
+                "an exact-match condition must be a whole address such as ann@example.org, or a domain such as "
+                "@example.org");
         }
     }
     if (strcmp(rule->parts[RULE_NAME], ".") == 0 || strcmp(rule->parts[RULE_NAME], "..") == 0) {
         *out_part = RULE_NAME;
-        return "a rule cannot be named '.' or '..', because such a name cannot be used in a URL";
+        return PHRASE("rule_dot_name",
+                      "a rule cannot be named '.' or '..', because such a name cannot be used in a URL");
     }
     if (!has_one_of(rule, RULE_FROM, RULE_LIST)) {
         *out_part = RULE_FROM;
-        return "a rule needs a condition: `from`, `to`, `subject` or `list`";
+        return PHRASE("rule_no_condition", "a rule needs a condition: `from`, `to`, `subject` or `list`");
     }
     if (!has_one_of(rule, RULE_FOLDER, RULE_FLAG)) {
         *out_part = RULE_FOLDER;
-        return "a rule needs an action: `folder`, `trash`, `read`, `flag` or `forward`";
+        return PHRASE("rule_no_action", "a rule needs an action: `folder`, `trash`, `read`, `flag` or `forward`");
     }
     if (rule->parts[RULE_FOLDER] != NULL && rule->parts[RULE_TRASH] != NULL) {
         *out_part = RULE_FOLDER;
-        return "a rule can move mail to a folder or to Trash, but not to both";
+        return PHRASE("rule_folder_and_trash", "a rule can move mail to a folder or to Trash, but not to both");
     }
     return NULL;
 }

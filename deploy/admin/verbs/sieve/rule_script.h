@@ -9,6 +9,7 @@
  * recognises as many scripts as possible. */
 #pragma once
 
+#include "proto/base/phrase.h"
 #include "proto/mail/namespace.h"
 
 #define RULES_MAX 100
@@ -52,7 +53,7 @@ struct rules {
 };
 
 /* Why the rule cannot be written, and the part at fault; NULL if it can. */
-const char *rule_problem(const struct rule *rule, enum rule_part *out_part);
+const struct phrase *rule_problem(const struct rule *rule, enum rule_part *out_part);
 /* The index of the rule with this name, or the number of rules. */
 size_t rules_find(const struct rules *rules, const char *name);
 

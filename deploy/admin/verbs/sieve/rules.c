@@ -208,7 +208,9 @@ static enum err script_make(struct verb_sieve *s, const struct rules *rules, str
     TRY(rule_script_write(rules, namespace_of(account->folder_namespace), &out->text));
     const enum err e = sieve_compile(buf_slice(&out->text), &out->program, &problem);
     if (e == ERR_INVAL) {
-        return verb_sieve_fail(s, e, verb_safe(&s->verb->arena, problem.text));
+        return verb_sieve_fail(s, e,
+                               phrase_new(&s->verb->arena, CODED("rule_not_compiled diagnosis", "%s"),
+                                          verb_safe(&s->verb->arena, problem.text)));
     }
     return e;
 }
@@ -266,11 +268,14 @@ enum err verb_rules_change(struct verb *v, verb_rules_edit edit)
         TRY(change_try(&s, edit, &done));
     }
     if (!done) {
-        return verb_sieve_fail(&s, ERR_STALE, "another program keeps changing the user's Sieve scripts; try again");
+        return verb_sieve_fail(
+            &s, ERR_STALE,
+            PHRASE("rule_scripts_changing", "another program keeps changing the user's Sieve scripts; try again"));
     }
     TRY(verb_rules_read(&s, &now));
     if (now.rules.n > 0 && !rules_run(&now)) {
-        verb_say(v, "the rules are stored, and do not run (see `pillarbox ctl rule activate`)");
+        verb_say(v,
+                 CODED("rules_inactive", "the rules are stored, and do not run (see `pillarbox ctl rule activate`)"));
     }
     return verb_rules_give(&s, &now);
 }

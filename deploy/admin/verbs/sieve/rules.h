@@ -37,4 +37,4 @@ MUST_CHECK enum err verb_rules_folder_exists(struct verb_sieve *s, const char *n
 extern const struct verb_cell verb_rules_fields[];
 MUST_CHECK enum err verb_rules_give(struct verb_sieve *s, const struct verb_rules *r);
 
-#define VERB_NO_RULE "there is no such rule (see `pillarbox ctl rule list`)"
+#define VERB_NO_RULE PHRASE("no_rule", "there is no such rule (see `pillarbox ctl rule list`)")

@@ -71,7 +71,7 @@ enum err verb_sieve_open(struct verb *v, const char *owner, struct verb_sieve *o
 {
     *out = (struct verb_sieve){.verb = v, .owner = owner, .global = !mail_address_has_at(slice_str(owner))};
     if (out->global && verb_sieve_by_api(v)) {
-        return verb_fail(v, ERR_NOTFOUND, "owner", "not found");
+        return verb_fail(v, ERR_NOTFOUND, "owner", CODED("unknown_name", "not found"));
     }
     if (out->global) {
         TRY(postmaster_find(out));
@@ -92,33 +92,41 @@ void verb_sieve_close(struct verb_sieve *s)
 
 /* --- texts --- */
 
-enum err verb_sieve_fail(const struct verb_sieve *s, enum err e, const char *why)
+enum err verb_sieve_fail(const struct verb_sieve *s, enum err e, const struct phrase *why)
 {
-    return verb_fail_on(s->verb, e, NULL, s->owner, "%s", why);
+    return verb_fail_on(s->verb, e, NULL, s->owner, "%p", NESTED(why));
 }
 
 enum err verb_sieve_report(const struct verb_sieve *s, const char *name, enum err e)
 {
     struct verb *v = s->verb;
     if (e == ERR_NOTFOUND) {
-        return verb_fail_on(v, e, NULL, s->owner, "there is no script \"%.600s\" (see `pillarbox ctl sieve list`)",
+        return verb_fail_on(v, e, NULL, s->owner,
+                            CODED("no_script name", "there is no script \"%.600s\" (see `pillarbox ctl sieve list`)"),
                             verb_safe(&v->arena, name));
     }
     if (e == ERR_LOCKED && verb_sieve_by_api(v)) {
         verb_code(v, "script_active");
-        return verb_sieve_fail(s, ERR_NONEMPTY, "the script is active; deactivate it first, or activate another one");
+        return verb_sieve_fail(
+            s, ERR_NONEMPTY,
+            PHRASE("sieve.active", "the script is active; deactivate it first, or activate another one"));
     }
     if (e == ERR_LOCKED) {
-        return verb_sieve_fail(s, e,
-                               "the script is active; activate another one, or run `pillarbox ctl sieve deactivate`");
+        return verb_sieve_fail(
+            s, e,
+            PHRASE("sieve.active_hint",
+                   "the script is active; activate another one, or run `pillarbox ctl sieve deactivate`"));
     }
     if (e == ERR_LIMIT && s->global) {
-        return verb_fail_on(v, e, NULL, s->owner, "the global scripts must not exceed %d KiB in total",
+        return verb_fail_on(v, e, NULL, s->owner,
+                            CODED("sieve.global_limit most_kib", "the global scripts must not exceed %d KiB in total"),
                             SCRIPT_GLOBALS_BYTES_MAX / 1024);
     }
     if (e == ERR_LIMIT || e == ERR_QUOTA) {
-        return verb_fail_on(v, e, NULL, s->owner, "a user can have at most %d scripts, of at most %d MiB in total",
-                            SCRIPTS_MAX, SCRIPTS_TEXT_BYTES_MAX / (1024 * 1024));
+        return verb_fail_on(
+            v, e, NULL, s->owner,
+            CODED("sieve.limit most most_mib", "a user can have at most %d scripts, of at most %d MiB in total"),
+            SCRIPTS_MAX, SCRIPTS_TEXT_BYTES_MAX / (1024 * 1024));
     }
     return verb_report(v, e, s->owner);
 }

@@ -38,7 +38,7 @@ void verb_sieve_close(struct verb_sieve *s);
 /* Says what an error of the store means for the script of this name. Returns e, which may be OK. */
 enum err verb_sieve_report(const struct verb_sieve *s, const char *name, enum err e);
 /* Fails with a reason of the verb's own. */
-enum err verb_sieve_fail(const struct verb_sieve *s, enum err e, const char *why);
+enum err verb_sieve_fail(const struct verb_sieve *s, enum err e, const struct phrase *why);
 /* For the audit log: "bytes=12 script=main". A NULL script is "". */
 const char *verb_sieve_words(const struct verb_sieve *s, const struct script_info *script);
 

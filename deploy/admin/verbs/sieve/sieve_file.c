@@ -29,7 +29,7 @@ static void encoding_warn(struct verb *v, struct slice text)
         line += text.p[i] == '\n';
     }
     if (valid < text.n) {
-        verb_warn(v, "note: line %u is not UTF-8; save the script as UTF-8", line);
+        verb_warn(v, CODED("sieve.not_utf8 line", "note: line %u is not UTF-8; save the script as UTF-8"), line);
     }
 }
 
@@ -39,20 +39,23 @@ enum err verb_script_file_read(struct verb *v, const char *param, struct verb_sc
     SCOPED_BUF(why, WHY_BYTES_MAX);
     enum err e = verb_read(v, param, &out->text, &why);
     if (e == ERR_LIMIT) {
-        return verb_fail(v, e, param, "a script must not be larger than %d KiB", SIEVE_SCRIPT_BYTES_MAX / 1024);
+        return verb_fail(v, e, param, CODED("sieve.large most_kib", "a script must not be larger than %d KiB"),
+                         SIEVE_SCRIPT_BYTES_MAX / 1024);
     }
-    TRY(verb_fail_why(v, e, &why));
+    TRY(verb_fail_coded(v, e, "input.unreadable", &why));
     encoding_warn(v, buf_slice(&out->text));
     e = sieve_compile(buf_slice(&out->text), &out->program, &problem);
     if (e == ERR_INVAL && verb_form(v) == FORM_DATA) { /* A request or a document has no file name. */
-        return verb_fail(v, e, param, "line %u, column %u: %s", problem.line, problem.column, problem.text);
+        return verb_fail(v, e, param, CODED("sieve.syntax line column diagnosis", "line %u, column %u: %s"),
+                         problem.line, problem.column, problem.text);
     }
     if (e == ERR_INVAL) {
-        verb_advise(v, "%s:%u:%u: %s", verb_safe(&v->arena, verb_input_label(v, param)), problem.line, problem.column,
+        verb_advise(v, CODED("sieve.file_syntax file line column diagnosis", "%s:%u:%u: %s"),
+                    verb_safe(&v->arena, verb_input_label(v, param)), problem.line, problem.column,
                     verb_safe(&v->arena, problem.text));
         return verb_fail_quietly(v, e);
     }
-    return verb_fail_why(v, e, &why);
+    return verb_fail_coded(v, e, "input.unreadable", &why);
 }
 
 static struct slice without_ending(struct slice name, const char *ending)

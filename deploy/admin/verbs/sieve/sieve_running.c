@@ -420,9 +420,11 @@ static enum err entry_put(struct verb_sieve *s, const char *script, char *folder
     const enum err e = entry_write(s, folder, change);
     if (e == ERR_PERM && verb_sieve_by_api(s->verb)) {
         verb_code(s->verb, "imapsieve");
-        return verb_fail(s->verb, e, NULL,
-                         "the API cannot attach an IMAPSIEVE script to a folder; ask the operator to confirm this "
-                         "script, or attach it again with a mail client");
+        return verb_fail(
+            s->verb, e, NULL,
+            CODED("suspended.imapsieve",
+                  "the API cannot attach an IMAPSIEVE script to a folder; ask the operator to confirm this "
+                  "script, or attach it again with a mail client"));
     }
     return e;
 }
@@ -437,8 +439,10 @@ static enum err script_rename(struct verb_sieve *s, const char *from, const char
 static enum err replacement_refuse(struct verb_sieve *s, const char *other)
 {
     verb_code(s->verb, "other_script");
-    return verb_fail(s->verb, ERR_EXISTS, NULL, "the script \"%s\" now runs in this script's place; turn it off first",
-                     verb_safe(&s->verb->arena, other));
+    return verb_fail(
+        s->verb, ERR_EXISTS, NULL,
+        CODED("suspended.other_script name", "the script \"%s\" now runs in this script's place; turn it off first"),
+        verb_safe(&s->verb->arena, other));
 }
 
 static enum err entry_check_free(struct verb_sieve *s, const struct verb_scripts *all, const char *script,
@@ -461,7 +465,8 @@ static enum err former_name_check_free(struct verb_sieve *s, const struct verb_s
     }
     verb_code(s->verb, "name_taken");
     return verb_fail(s->verb, ERR_EXISTS, NULL,
-                     "another script has this script's former name \"%s\"; delete that script first",
+                     CODED("suspended.name_taken name",
+                           "another script has this script's former name \"%s\"; delete that script first"),
                      verb_safe(&s->verb->arena, name));
 }
 

@@ -74,10 +74,12 @@ enum err verb_sieve_choose(struct verb_sieve *s, const char *word, struct verb_s
         return verb_sieve_report(s, word, ERR_NOTFOUND);
     }
     if (out_all->n == 0) {
-        return verb_sieve_fail(s, ERR_NOTFOUND, "there are no scripts (see `pillarbox ctl sieve put`)");
+        return verb_sieve_fail(s, ERR_NOTFOUND,
+                               PHRASE("no_scripts", "there are no scripts (see `pillarbox ctl sieve put`)"));
     }
-    return verb_sieve_fail(s, ERR_INVAL,
-                           "there are several scripts; name one of them (see `pillarbox ctl sieve list`)");
+    return verb_sieve_fail(
+        s, ERR_INVAL,
+        PHRASE("sieve.several", "there are several scripts; name one of them (see `pillarbox ctl sieve list`)"));
 }
 
 uint64_t verb_script_version(struct slice text, bool active)

@@ -134,9 +134,12 @@ enum err suspended_record(struct verb *v, const struct account_ref *user, Pb__Su
         e = verb_setting_change(v, KIND, user->name, suspended_add_edit, item);
     }
     if (e == ERR_LIMIT || e == ERR_UNSUPPORTED) {
-        verb_warn(v, "a %s was turned off, but cannot be confirmed later, because %s",
+        verb_warn(v,
+                  CODED("suspended.unconfirmable kind reason",
+                        "a %s was turned off, but cannot be confirmed later, because %p"),
                   suspended_kinds[item->kind]->name,
-                  e == ERR_LIMIT ? "the user's list of suspended items is full" : "the cluster's level is below 12");
+                  NESTED(e == ERR_LIMIT ? PHRASE("suspended.full", "the user's list of suspended items is full")
+                                        : PHRASE("suspended.level", "the cluster's level is below 12")));
         return OK;
     }
     if (e == ERR_EXISTS) {

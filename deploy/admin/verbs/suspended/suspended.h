@@ -11,7 +11,8 @@
     {                                                                                                                  \
         "id", PARAM_WORD, PARAM_ARG | PARAM_UNSCOPED, "ID of the suspended item, as listed by `suspended list`."       \
     }
-#define VERB_NO_SUSPENDED_ITEM "the user has no such suspended item (see `pillarbox ctl suspended list`)"
+#define VERB_NO_SUSPENDED_ITEM                                                                                         \
+    PHRASE("no_suspended_item", "the user has no such suspended item (see `pillarbox ctl suspended list`)")
 
 /* --- Suspending. If an item cannot be recorded, because the user's list is full or the cluster's level is too low,
  * these functions warn and succeed. The item must end in any case. --- */

@@ -14,7 +14,9 @@ enum err verb_domain_add_pending(struct verb *v, const char *domain, bool with_d
     TRY(verb_transfer_plan_pending(v, &t));
     TRY(verb_transfer_run(v, &t));
     if (!t.pending) {
-        verb_warn_on(v, t.domain, "the domain is hosted already, so it is not marked as pending proof of ownership");
+        verb_warn_on(v, t.domain,
+                     CODED("domain.not_pending",
+                           "the domain is hosted already, so it is not marked as pending proof of ownership"));
     }
     if (t.exists || !with_dkim) {
         return OK;

@@ -19,7 +19,7 @@ enum err verb_claimant(struct verb *v, const Pb__Tenant **out)
         return verb_tenant_by_id(v, verb_principal(v)->tenant_id, out);
     }
     if (!verb_given(v, "tenant")) {
-        return verb_misuse(v, "tenant", "this field is required");
+        return verb_misuse(v, "tenant", CODED("value.missing", "this field is required"));
     }
     return verb_missing(v, verb_tenant_get(v, verb_text(v, "tenant"), out), verb_text(v, "tenant"), VERB_NO_TENANT);
 }
@@ -28,8 +28,10 @@ enum err verb_claim_domain(struct verb *v, const char *given, char out[DIR_DOMAI
 {
     const char *domain;
     if (verb_dns_name(v, given, &domain) != OK || strlen(domain) > CLAIMED_BYTES_MAX || strchr(domain, '.') == NULL) {
-        return verb_fail_on(v, ERR_INVAL, "domain", given,
-                            "the domain cannot be claimed, because no DNS record can be published under this name");
+        return verb_fail_on(
+            v, ERR_INVAL, "domain", given,
+            CODED("claim.bad_domain",
+                  "the domain cannot be claimed, because no DNS record can be published under this name"));
     }
     for (size_t i = 0; i <= strlen(domain); i++) {
         out[i] = (char)ascii_lower((uint8_t)domain[i]);
@@ -112,8 +114,10 @@ static enum err claim_insert(struct verb *v, struct claims_change *c, size_t at)
     TRY(verb_room_require(v, DIR_DOMAINS, tenant, 1));
     if (c->value.n_claims == VERB_CLAIMS_MAX) {
         verb_code(v, "claims_limit");
-        return verb_fail(v, ERR_LIMIT, NULL, "a tenant can have at most %d open claims on domains; remove one first",
-                         VERB_CLAIMS_MAX);
+        return verb_fail(
+            v, ERR_LIMIT, NULL,
+            CODED("domain.claims most", "a tenant can have at most %d open claims on domains; remove one first"),
+            VERB_CLAIMS_MAX);
     }
     memmove(c->list + at + 1, c->list + at, (c->value.n_claims++ - at) * sizeof(Pb__DomainClaim *));
     TRY(claim_new(v, c->domain, &c->list[at]));

@@ -96,7 +96,7 @@ static enum err new_owner_find(struct verb *v, const char *name, const Pb__Tenan
     enum err e = verb_tenant_get(v, name, out);
     if (e == ERR_NOTFOUND) {
         verb_code(v, "no_tenant");
-        return verb_fail_on(v, ERR_INVAL, "tenant", name, VERB_NO_TENANT);
+        return verb_fail_on(v, ERR_INVAL, "tenant", name, "%p", NESTED(VERB_NO_TENANT));
     }
     return e;
 }
@@ -189,20 +189,22 @@ static enum err owner_refusal(struct verb *v, const struct verb_transfer *t, enu
     if (e == ERR_LOCKED) {
         return verb_fail_on(
             v, e, "domain", t->domain,
-            "the domain is being renamed to free its name, because another tenant has proven ownership of it");
+            CODED("domain.yielding",
+                  "the domain is being renamed to free its name, because another tenant has proven ownership of it"));
     }
     if (e == ERR_EXISTS) {
         verb_code(v, "domain_taken");
         return verb_fail_on(
             v, e, "domain", t->domain,
-            "cannot add the domain, because it is already hosted here for another tenant or for the provider");
+            CODED("domain.other_owner",
+                  "cannot add the domain, because it is already hosted here for another tenant or for the provider"));
     }
     if (e != ERR_QUOTA && e != ERR_NOPARENT) {
         return verb_report(v, e, t->domain);
     }
     TRY(new_owner_find(v, t->to_name, &to));
     TRY(room_check(v, t, to));
-    return verb_fail_on(v, ERR_LIMIT, NULL, t->domain, "one of the tenant's limits is reached");
+    return verb_fail_on(v, ERR_LIMIT, NULL, t->domain, CODED("limit.reached", "one of the tenant's limits is reached"));
 }
 
 /* The departure has the former owner also if another request came between, or an earlier run has made the move. */
@@ -325,8 +327,10 @@ static enum err unlimited_warn(struct verb *v, const struct verb_transfer *t)
     TRY(verb_tenant_by_id(v, t->to, &to));
     if (d->counted && d->counts->unlimited_users > 0 && to->limits->quota_bytes != 0) {
         verb_warn_on(v, t->domain,
-                     "%" PRIu64 " users of this domain have no quota, so the tenant's quota limit does not apply to "
-                     "them; to give them a quota, see `domain default-quota --existing`",
+                     CODED("domain.unlimited_users users",
+                           "%" PRIu64
+                           " users of this domain have no quota, so the tenant's quota limit does not apply to "
+                           "them; to give them a quota, see `domain default-quota --existing`"),
                      d->counts->unlimited_users);
     }
     return OK;
@@ -356,11 +360,12 @@ enum err verb_transfer_check_rename(struct verb *v, const struct verb_transfer *
     if (old->tenant == arrival->to ? old->tenant != 0 : !verb_move_allowed(v)) { /* the second is refused as a move */
         return OK;
     }
-    return verb_fail(
-        v, ERR_LOCKED, NULL,
-        "cannot rename, because the new domain %s is pending (its ownership is not proven yet), and mail for the old "
-        "address would follow that domain's MX records; assign both domains to the same tenant%s",
-        arrival->domain,
-        whole ? ", prove ownership of the pending domain first, or use --no-alias"
-              : ", or prove ownership of the pending domain first");
+    return verb_fail(v, ERR_LOCKED, NULL,
+                     CODED("domain.rename_to_pending domain _",
+                           "cannot rename, because the new domain %s is pending (its ownership is not proven yet), and "
+                           "mail for the old "
+                           "address would follow that domain's MX records; assign both domains to the same tenant%s"),
+                     arrival->domain,
+                     whole ? ", prove ownership of the pending domain first, or use --no-alias"
+                           : ", or prove ownership of the pending domain first");
 }

@@ -49,7 +49,8 @@ enum err verb_pending_prove(struct verb *v, const Pb__HostedDomain *d)
 {
     Pb__OpDomainProve op = PB__OP_DOMAIN_PROVE__INIT;
     if (d->state == PB__DOMAIN_STATE__DOMAIN_YIELDING || d->state == PB__DOMAIN_STATE__DOMAIN_ASIDE) {
-        return verb_fail_on(v, ERR_LOCKED, "pending", d->name, "another tenant has proven ownership of the domain");
+        return verb_fail_on(v, ERR_LOCKED, "pending", d->name,
+                            CODED("domain.proven_by_other", "another tenant has proven ownership of the domain"));
     }
     TRY(owner_settle(v, d));
     if (d->state == PB__DOMAIN_STATE__DOMAIN_GRANTED) {
@@ -71,7 +72,7 @@ static enum err rival_claim_open(struct verb *v, const char *domain, const char 
     enum err e = verb_tenant_get(v, tenant, &rival);
     if (e == ERR_NOTFOUND) {
         verb_code(v, "no_tenant");
-        return verb_fail_on(v, ERR_INVAL, "tenant", tenant, VERB_NO_TENANT);
+        return verb_fail_on(v, ERR_INVAL, "tenant", tenant, "%p", NESTED(VERB_NO_TENANT));
     }
     TRY(e);
     e = verb_claim_open(v, rival, domain, &claim, &is_new);
@@ -95,17 +96,21 @@ enum err verb_order_refuse(struct verb *v, const char *domain, const char *tenan
     }
     TRY(rival_claim_open(v, d->name, tenant, &r));
     verb_code(v, "domain_taken");
-    return verb_fail_on(
-        v, ERR_EXISTS, "domain", domain,
-        "somebody else has ordered this domain, but has not proven ownership. The tenant for which you tried to add "
-        "the domain now has a claim on it, and will get the domain once DNS has the TXT record %s with the text %s. %s",
-        r.name, r.value, verb_move_advice(v));
+    return verb_fail_on(v, ERR_EXISTS, "domain", domain,
+                        CODED("domain.claimed name value reason",
+                              "somebody else has ordered this domain, but has not proven ownership. The tenant for "
+                              "which you tried to add "
+                              "the domain now has a claim on it, and will get the domain once DNS has the TXT record "
+                              "%s with the text %s. %p"),
+                        r.name, r.value, NESTED(verb_move_advice(v)));
 }
 
 void verb_proven_warn(struct verb *v, const char *domain)
 {
-    verb_warn_on(v, domain,
-                 "ownership of the domain is already proven, so it does not become pending again. If the domain's mail "
-                 "has moved to another server, a provider can set %s",
-                 verb_form(v) == FORM_DATA ? "follow_mx" : "--follow-mx");
+    verb_warn_on(
+        v, domain,
+        CODED("domain.stays_proven option",
+              "ownership of the domain is already proven, so it does not become pending again. If the domain's mail "
+              "has moved to another server, a provider can set %s"),
+        verb_form(v) == FORM_DATA ? "follow_mx" : "--follow-mx");
 }

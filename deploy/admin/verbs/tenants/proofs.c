@@ -268,7 +268,7 @@ static enum err yield_and_finish(struct verb *v, const struct proof_verdict *ver
     struct verb_domain_state granted;
     enum err e = verb_yield(v, verdict->domain, verdict->claimant, why);
     if (e != OK) {
-        return verb_fail(v, e, NULL, "%s", why);
+        return verb_fail(v, e, NULL, CODED("domain.yield_failed diagnosis", "%s"), why);
     }
     TRY(verb_domain_state_read(v, verdict->domain->name, &granted));
     if (granted.hosted.state != PB__DOMAIN_STATE__DOMAIN_GRANTED) {

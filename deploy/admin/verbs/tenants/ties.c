@@ -40,11 +40,14 @@ static enum err alias_domain_refuse(struct verb *v, const char *alias)
     verb_code(v, "alias_domain");
     if (!known) {
         return verb_fail(v, ERR_EXISTS, "domain",
-                         "an alias domain leads to this domain; ask your provider to remove that alias");
+                         CODED("domain.alias_leads",
+                               "an alias domain leads to this domain; ask your provider to remove that alias"));
     }
-    return verb_fail(v, ERR_EXISTS, "domain",
-                     "the alias domain %s leads to this domain; remove that alias first (see `domain alias --off`)",
-                     alias + 1);
+    return verb_fail(
+        v, ERR_EXISTS, "domain",
+        CODED("domain.has_alias_domain alias",
+              "the alias domain %s leads to this domain; remove that alias first (see `domain alias --off`)"),
+        alias + 1);
 }
 
 static enum err alias_domain_visit(struct verb *v, const Pb__DirectoryItem *item, void *user)

@@ -85,7 +85,8 @@ enum err verb_administrator_guard(struct verb *v, const char *param, const char 
         return OK;
     }
     verb_code(v, "stronger_administrator");
-    return verb_fail(v, ERR_PERM, param, "this user is an administrator with more rights than you have");
+    return verb_fail(v, ERR_PERM, param,
+                     CODED("rights.stronger", "this user is an administrator with more rights than you have"));
 }
 
 enum err verb_password_confirm(struct verb *v, const char *param, const char *address)
@@ -93,16 +94,17 @@ enum err verb_password_confirm(struct verb *v, const char *param, const char *ad
     const struct verb_bearer *b = verb_principal(v)->token;
     struct slice password;
     if (b == NULL) {
-        return verb_refuse(v, param, "the password can be checked only through the API");
+        return verb_refuse(v, param, CODED("password.api_only", "the password can be checked only through the API"));
     }
     TRY(verb_secret(v, param, &password));
     enum err e = b->password_check(v, address, password);
     if (e == ERR_AUTH) {
         verb_code(v, "wrong_password");
-        return verb_fail(v, ERR_PERM, param, "the password is wrong");
+        return verb_fail(v, ERR_PERM, param, CODED("password.wrong", "the password is wrong"));
     }
     if (e == ERR_THROTTLED) {
-        return verb_fail(v, e, param, "too many wrong passwords; try again in a minute");
+        return verb_fail(v, e, param,
+                         CODED("sign_in.many_passwords", "too many wrong passwords; try again in a minute"));
     }
     return verb_report(v, e, address);
 }

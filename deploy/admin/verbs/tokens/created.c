@@ -92,7 +92,8 @@ static const char *token_title(struct verb *v, const Pb__Token *t)
 static void suspension_warn(struct verb *v, const char *user, const Pb__Token *t)
 {
     verb_warn_token(v, user, t->id,
-                    "the token %s, which this user created, stops working; to keep it, make it independent",
+                    CODED("token.suspends name",
+                          "the token %s, which this user created, stops working; to keep it, make it independent"),
                     token_title(v, t));
 }
 
@@ -121,7 +122,7 @@ static enum err administrators_tokens_walk(struct verb *v, const char *user, cre
 static void unlisted_warn(struct verb *v, const char *user, enum err e)
 {
     if (e != OK) {
-        verb_warn_on(v, user, "the affected tokens could not be read; check the list of tokens");
+        verb_warn_on(v, user, CODED("token.unread", "the affected tokens could not be read; check the list of tokens"));
     }
 }
 
@@ -134,7 +135,9 @@ static enum err mailbox_token_visit(struct verb *v, const Pb__TokenState *state,
 {
     const Pb__Token *t = state->token;
     (void)user;
-    verb_warn_token(v, t->scope, t->id, "the token %s for this user's mailbox stops working", token_title(v, t));
+    verb_warn_token(v, t->scope, t->id,
+                    CODED("token.mailbox name", "the token %s for this user's mailbox stops working"),
+                    token_title(v, t));
     return OK;
 }
 
@@ -152,8 +155,10 @@ static enum err role_change_visit(struct verb *v, const Pb__TokenState *state, v
     if (state->suspension == PB__TOKEN_SUSPENSION__TOKEN_CREATOR_LACKS_ROLE && verb_token_covered(v, state)) {
         suspension_warn(v, user, t);
     } else if (state->narrowed != NULL && created_is_in_use(v, state)) {
-        verb_warn_on(v, user, "the token %s, which this user created, is limited to the user's new rights",
-                     token_title(v, t));
+        verb_warn_on(
+            v, user,
+            CODED("token.narrows name", "the token %s, which this user created, is limited to the user's new rights"),
+            token_title(v, t));
     }
     return OK;
 }
@@ -161,7 +166,8 @@ static enum err role_change_visit(struct verb *v, const Pb__TokenState *state, v
 static enum err role_return_visit(struct verb *v, const Pb__TokenState *state, void *user)
 {
     if (created_is_in_use(v, state) && strcmp(state->token->scope, user) != 0) {
-        verb_warn_on(v, user, "the token %s, which this user created, works again", token_title(v, state->token));
+        verb_warn_on(v, user, CODED("token.returns name", "the token %s, which this user created, works again"),
+                     token_title(v, state->token));
     }
     return OK;
 }

@@ -121,7 +121,9 @@ enum err verb_tokens_restore(struct verb *v, const char *user, const Pb__UserDir
     }
     TRY(verb_domain_owner(v, user, &domain));
     if (!verb_domain_inherits(domain, kept->tenant, kept->generation)) {
-        verb_warn_on(v, user, "the user's role and tokens are not restored, because the user has another owner now");
+        verb_warn_on(v, user,
+                     CODED("token.unrestored_owner",
+                           "the user's role and tokens are not restored, because the user has another owner now"));
         return OK;
     }
     for (size_t i = 0; i < kept->n_tokens; i++) {
@@ -130,10 +132,13 @@ enum err verb_tokens_restore(struct verb *v, const char *user, const Pb__UserDir
         if (e != ERR_PERM && e != ERR_INVAL && e != ERR_NOTFOUND && e != ERR_LIMIT) {
             TRY(e);
         } else if (kept->tokens[i]->kind == PB__TOKEN_KIND__TOKEN_GRANT) {
-            verb_warn_on(v, user,
-                         "the user's administrator role is not restored, because you cannot grant it to this address");
+            verb_warn_on(
+                v, user,
+                CODED("token.unrestored_role",
+                      "the user's administrator role is not restored, because you cannot grant it to this address"));
         } else {
-            verb_warn_on(v, user, "the token %s is not restored", kept->tokens[i]->name);
+            verb_warn_on(v, user, CODED("token.unrestored name", "the token %s is not restored"),
+                         kept->tokens[i]->name);
         }
     }
     return OK;

@@ -15,28 +15,31 @@ bool verb_move_allowed(const struct verb *v)
     return has_move_param(v) && verb_given(v, "move") && verb_may_move(v);
 }
 
-const char *verb_move_advice(const struct verb *v)
+const struct phrase *verb_move_advice(const struct verb *v)
 {
     if (!verb_may_move(v) && has_move_param(v)) {
-        return "A move needs `move`, and a token or an administrator with the right `domain_moves`";
+        return PHRASE("domain.move_needs_both",
+                      "A move needs `move`, and a token or an administrator with the right `domain_moves`");
     }
     if (!verb_may_move(v)) {
-        return "A move needs a token or an administrator with the right `domain_moves`";
+        return PHRASE("domain.move_needs_right",
+                      "A move needs a token or an administrator with the right `domain_moves`");
     }
     if (!has_move_param(v)) {
-        return "To change the owner, use `domain set` or `user rename` with --move";
+        return PHRASE("domain.move_elsewhere", "To change the owner, use `domain set` or `user rename` with --move");
     }
     if (verb_form(v) == FORM_DATA) {
-        return "To move it with all its mail, repeat the request with `move`";
+        return PHRASE("domain.move_request", "To move it with all its mail, repeat the request with `move`");
     }
-    return "To move it with all its mail, repeat the command with --move";
+    return PHRASE("domain.move_command", "To move it with all its mail, repeat the command with --move");
 }
 
 enum err verb_move_refuse(struct verb *v, const char *param, const char *subject)
 {
     verb_code(v, "domain_taken");
-    return verb_fail_on(v, ERR_EXISTS, param, subject, "this name is hosted here for another owner. %s",
-                        verb_move_advice(v));
+    return verb_fail_on(v, ERR_EXISTS, param, subject,
+                        CODED("domain.name_of_other_owner reason", "this name is hosted here for another owner. %p"),
+                        NESTED(verb_move_advice(v)));
 }
 
 enum err verb_move_check(struct verb *v, const char *param, const char *subject, struct verb_move move)
@@ -73,8 +76,9 @@ enum err verb_move_warn(struct verb *v, const char *subject, struct verb_move mo
     }
     TRY(owner_words(v, move.from, &from));
     TRY(owner_words(v, move.to, &to));
-    verb_warn_on(v, subject, "moved from %s to %s, with %" PRIu64 " %s", from, to, mailboxes,
-                 mailboxes == 1 ? "mailbox" : "mailboxes");
+    verb_warn_on(v, subject,
+                 CODED("domain.owner_changed from to mailboxes _", "moved from %s to %s, with %" PRIu64 " %s"), from,
+                 to, mailboxes, mailboxes == 1 ? "mailbox" : "mailboxes");
     return OK;
 }
 

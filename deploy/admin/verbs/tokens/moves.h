@@ -18,7 +18,7 @@ struct verb_move {
 /* Returns whether the request has VERB_MOVE_PARAM, and its caller has the right to move. */
 bool verb_move_allowed(const struct verb *v);
 /* Returns a sentence that tells the caller what a move needs. */
-const char *verb_move_advice(const struct verb *v);
+const struct phrase *verb_move_advice(const struct verb *v);
 /* Reports that a move is not allowed: ERR_EXISTS, with the code domain_taken. */
 enum err verb_move_refuse(struct verb *v, const char *param, const char *subject);
 /* Reports that refusal if the owners differ and verb_move_allowed is false. */

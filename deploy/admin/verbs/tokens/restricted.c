@@ -39,8 +39,10 @@ enum err verb_access_lockout_guard(struct verb *v, const struct access_rules *af
         return OK;
     }
     verb_code(v, "locks_out");
-    return verb_fail(v, ERR_LOCKED, NULL,
-                     "this change would lock you out, because access restrictions would stop %s from signing in here "
-                     "from %s",
-                     verb_safe(&v->arena, bearer->person), bearer->client);
+    return verb_fail(
+        v, ERR_LOCKED, NULL,
+        CODED("access.locks_out address client",
+              "this change would lock you out, because access restrictions would stop %s from signing in here "
+              "from %s"),
+        verb_safe(&v->arena, bearer->person), bearer->client);
 }

@@ -16,7 +16,8 @@
 static enum err stronger_fail(struct verb *v, const char *param)
 {
     verb_code(v, "stronger_than_caller");
-    return verb_fail(v, ERR_PERM, param, "%s: you cannot grant more rights than you have yourself", param);
+    return verb_fail(v, ERR_PERM, param,
+                     CODED("rights.more what", "%s: you cannot grant more rights than you have yourself"), param);
 }
 
 /* --- role and scope --- */
@@ -52,8 +53,8 @@ static enum err scope_take(struct verb *v, enum verb_role role, const char *name
     }
     enum err e = scope_find(v, role, name, &stored);
     if (e == ERR_NOTFOUND || e == ERR_INVAL) {
-        return verb_fail(v, ERR_NOTFOUND, "scope", "there is no %s %s", verb_role_name(role),
-                         verb_safe(&v->arena, name));
+        return verb_fail(v, ERR_NOTFOUND, "scope", CODED("no_scope role name", "there is no %s %s"),
+                         verb_role_name(role), verb_safe(&v->arena, name));
     }
     TRY(e);
     io->scope = (char *)(uintptr_t)stored;
@@ -73,15 +74,18 @@ static enum err role_take(struct verb *v, Pb__Token *io)
         scope = who->scope;
     }
     if (role <= ROLE_PROVIDER && scope != NULL) {
-        return verb_refuse(v, "scope", "the %s role cannot have a scope, because it applies to the whole cluster",
-                           verb_role_name(role));
+        return verb_refuse(
+            v, "scope",
+            CODED("rights.no_scope role", "the %s role cannot have a scope, because it applies to the whole cluster"),
+            verb_role_name(role));
     }
     if (role <= ROLE_PROVIDER) {
         return OK;
     }
     if (scope == NULL) {
         return verb_refuse(v, "scope",
-                           "the %s role needs a scope: the tenant, domain or user that the role is limited to",
+                           CODED("rights.needs_scope role",
+                                 "the %s role needs a scope: the tenant, domain or user that the role is limited to"),
                            verb_role_name(role));
     }
     return scope_take(v, role, scope, io);
@@ -142,8 +146,10 @@ static enum err networks_narrow(struct verb *v, Pb__Token *io)
     TRY_ALLOC(text);
     if (strlen(text) > NETWORKS_BYTES_MAX || strpbrk(text, " \t\r\n\v\f") != NULL ||
         networks_parse(text, &wanted, &why) != OK || wanted.n == 0) {
-        return verb_refuse(v, "networks", "expected networks such as 192.0.2.0/24, of at most %d bytes in total",
-                           NETWORKS_BYTES_MAX);
+        return verb_refuse(
+            v, "networks",
+            CODED("value.networks most", "expected networks such as 192.0.2.0/24, of at most %d bytes in total"),
+            NETWORKS_BYTES_MAX);
     }
     TRY(networks_parse(io->networks, &own, &why));
     if (own.n > 0 && !networks_within(&wanted, &own)) {

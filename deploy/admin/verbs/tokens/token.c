@@ -317,7 +317,9 @@ static enum err token_walk_begin(struct verb *v, const char *user, struct token_
     const struct verb_principal *who = verb_principal(v);
     const struct slice cursor = slice_str(verb_text_or(v, "after", ""));
     if (cursor.n > 2 * sizeof(w->after) || !hex_decode(cursor, w->after)) {
-        return verb_refuse(v, "after", "the cursor is not valid; use the one that the previous page returned");
+        return verb_refuse(
+            v, "after",
+            CODED("page.bad_cursor", "the cursor is not valid; use the one that the previous page returned"));
     }
     w->req.after = pb_bytes(slice_make(w->after, cursor.n / 2));
     w->req.role = (Pb__TokenRole)who->role;

@@ -73,7 +73,7 @@ static enum err totp_confirm_edit(struct verb *v, Pb__OpSettingSet *op, void *us
     c->fresh.step = totp_step_find(pb_slice(old->pending), slice_str(c->code), clock_wall_s(clock_system()), 0);
     if (c->fresh.step == 0) {
         verb_code(v, "totp_wrong");
-        return verb_fail(v, ERR_INVAL, "code", "the authenticator code is wrong");
+        return verb_fail(v, ERR_INVAL, "code", CODED("sign_in.code_wrong", "the authenticator code is wrong"));
     }
     op->setting->totp = &c->fresh;
     verb_audit(v, op->setting->name, "", "totp=on");
@@ -164,7 +164,8 @@ static enum err totp_take_edit(struct verb *v, Pb__OpSettingSet *op, void *user)
         return OK;
     }
     if (totp->failures >= FAILURES_FREE && now_s - FAILURE_PAUSE_S < totp->failed_s) {
-        return verb_fail(v, ERR_THROTTLED, "code", "too many wrong codes; try again in ten minutes");
+        return verb_fail(v, ERR_THROTTLED, "code",
+                         CODED("sign_in.many_codes", "too many wrong codes; try again in ten minutes"));
     }
     const uint64_t step = totp_step_find(pb_slice(totp->secret), slice_str(c->code), now_s, totp->step);
     c->taken = step != 0;
@@ -183,12 +184,13 @@ enum err verb_totp_take(struct verb *v, const char *address, const char *code)
     struct totp_change c = {.code = code};
     if (code == NULL) {
         verb_code(v, "totp_required");
-        return verb_fail(v, ERR_AUTH, "code", "enter the code that your authenticator shows");
+        return verb_fail(v, ERR_AUTH, "code", CODED("sign_in.code", "enter the code that your authenticator shows"));
     }
     TRY(verb_setting_change(v, KIND, address, totp_take_edit, &c));
     if (!c.taken) {
         verb_code(v, "totp_wrong");
-        return verb_fail(v, ERR_AUTH, "code", "the authenticator code is wrong, or has already been used");
+        return verb_fail(v, ERR_AUTH, "code",
+                         CODED("sign_in.code_used", "the authenticator code is wrong, or has already been used"));
     }
     return OK;
 }
@@ -211,9 +213,11 @@ static enum err restriction_write(struct verb *v, const char *address, bool only
     }
     if (only && row->remote != NULL && row->remote->remote) {
         verb_code(v, "remote_account");
-        return verb_fail(v, ERR_LOCKED, NULL,
-                         "cannot restrict the user to application passwords yet, because the old server still serves "
-                         "this mailbox and accepts the user's password");
+        return verb_fail(
+            v, ERR_LOCKED, NULL,
+            CODED("remote_account",
+                  "cannot restrict the user to application passwords yet, because the old server still serves "
+                  "this mailbox and accepts the user's password"));
     }
     op.account = x.account.v;
     op.only = only;

@@ -41,12 +41,15 @@ static enum err setting_end_edit(struct verb *v, Pb__OpSettingSet *op, void *)
 
 static void ended_warn(struct verb *v, const char *name, const struct setting_kind *k)
 {
-    verb_warn_on(v, name, "the change of owner ends the %s", k->title);
+    verb_warn_on(v, name, CODED("transition.setting_ends setting", "the change of owner ends the %s"), k->title);
 }
 
 static void kept_warn(struct verb *v, const char *name, const struct setting_kind *k)
 {
-    verb_warn_on(v, name, "the domain keeps the %s of its former owner; review that setting", k->title);
+    verb_warn_on(
+        v, name,
+        CODED("transition.setting_kept setting", "the domain keeps the %s of its former owner; review that setting"),
+        k->title);
 }
 
 /* Returns ERR_NOTFOUND if the user has no such setting. */
@@ -153,7 +156,9 @@ enum err carried_copy(struct verb *v, struct verb_transition *t)
             continue;
         }
         if (!verb_transition_carries(t, k)) {
-            verb_warn(v, "the new domain %s has other users or another owner, so it does not get the %s of %s",
+            verb_warn(v,
+                      CODED("transition.setting_not_carried domain setting old",
+                            "the new domain %s has other users or another owner, so it does not get the %s of %s"),
                       t->new_name, k->title, t->name);
             continue;
         }
@@ -300,10 +305,14 @@ static enum err addresses_update(struct verb *v, const struct verb_transition *t
         if (address != NULL) {
             TRY(verb_targets_add(v, &made, address));
         } else {
-            verb_warn_on(v, t->new_name, "%s is left out of the user's forward and sender identities, %s",
+            verb_warn_on(v, t->new_name,
+                         CODED("transition.address_left_out address reason",
+                               "%s is left out of the user's forward and sender identities, %p"),
                          verb_safe(&v->arena, io->list[i]),
-                         awaited.n > awaited_before ? "unless the removed user who had that address is restored too"
-                                                    : "because it is gone or has a new holder");
+                         NESTED(awaited.n > awaited_before
+                                    ? PHRASE("transition.cause_removed",
+                                             "unless the removed user who had that address is restored too")
+                                    : PHRASE("transition.cause_gone", "because it is gone or has a new holder")));
         }
     }
     *io = made;
@@ -320,7 +329,9 @@ static enum err awaited_link_postpone(struct verb *v, const struct verb_transiti
     if (e != ERR_LIMIT) {
         return e;
     }
-    verb_warn_on(v, t->new_name, "too many users wait for %s, so a restore of that user will not return it",
+    verb_warn_on(v, t->new_name,
+                 CODED("transition.many_waiting address",
+                       "too many users wait for %s, so a restore of that user will not return it"),
                  verb_safe(&v->arena, pin->address));
     return OK;
 }
@@ -389,7 +400,9 @@ static enum err saved_setting_restore(struct verb *v, const struct verb_transiti
     }
     const enum err e = any_left ? verb_setting_copy(v, setting, t->new_name) : OK;
     if (e == ERR_EXISTS && k->user.restore == SETTING_RESTORE_IF_FREE) {
-        verb_warn_on(v, t->new_name, "the user's %s are not restored, because another user now has one of them",
+        verb_warn_on(v, t->new_name,
+                     CODED("transition.setting_taken setting",
+                           "the user's %s are not restored, because another user now has one of them"),
                      k->title);
         return OK;
     }

@@ -89,7 +89,8 @@ static enum err guard_own_rules(struct verb *v, const char *param, enum setting_
     }
     verb_code(v, k->evasion_code);
     return verb_fail(v, ERR_PERM, param,
-                     "your provider has set the %s of %s, so only your provider can remove or rename it",
+                     CODED("provider_rule.own rule name",
+                           "your provider has set the %s of %s, so only your provider can remove or rename it"),
                      rule_title(v, k), verb_safe(&v->arena, name));
 }
 
@@ -106,7 +107,8 @@ static enum err guard_user_hold(struct verb *v, const char *param, const Pb__Res
     }
     verb_code(v, "sending_restricted");
     return verb_fail(v, ERR_PERM, param,
-                     "the outgoing mail of %s is on hold, so only your provider can remove or rename this user",
+                     CODED("user.held address",
+                           "the outgoing mail of %s is on hold, so only your provider can remove or rename this user"),
                      verb_safe(&v->arena, user->name));
 }
 
@@ -156,7 +158,8 @@ enum err guard_users_move(struct verb *v, const char *from, const char *to)
     }
     verb_code(v, k->evasion_code);
     return verb_fail(v, ERR_PERM, NULL,
-                     "your provider has set the %s of %s, so only your provider can move its users to %s",
+                     CODED("provider_rule.move rule name domain",
+                           "your provider has set the %s of %s, so only your provider can move its users to %s"),
                      rule_title(v, k), verb_safe(&v->arena, from), verb_safe(&v->arena, to));
 }
 

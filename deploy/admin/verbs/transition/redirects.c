@@ -78,7 +78,8 @@ static enum err redirect_suspend(struct verb_sieve *s, const struct verb_running
     TRY(verb_in_view(v, s->owner, &in_view));
     if (in_view) {
         verb_warn_on(v, s->owner,
-                     "a script that redirects mail to %s is suspended, because that address has a new holder",
+                     CODED("transition.redirect_suspended address",
+                           "a script that redirects mail to %s is suspended, because that address has a new holder"),
                      verb_safe(&v->arena, target));
     }
     return ERR_EXISTS;
@@ -90,7 +91,8 @@ enum err verb_redirects_suspend(struct verb *v, const struct verb_memberships *o
     TRY(verb_redirects_visit(v, own, redirect_suspend, NULL, &complete));
     if (!complete) {
         verb_warn_on(v, own->user,
-                     "too many users have scripts, so some were not searched for redirects to this address");
+                     CODED("transition.scripts_unsearched",
+                           "too many users have scripts, so some were not searched for redirects to this address"));
     }
     return OK;
 }

@@ -314,16 +314,22 @@ static enum err membership_return(struct verb *v, const struct verb_transition *
     }
     TRY(verb_in_view(v, m->alias, &in_view));
     if (in_view && e == OK) {
-        verb_say(v, "added %s to %s again", verb_safe(&v->arena, t->new_name), verb_safe(&v->arena, r.alias));
+        verb_say(v, CODED("restore.rejoined address alias", "added %s to %s again"), verb_safe(&v->arena, t->new_name),
+                 verb_safe(&v->arena, r.alias));
     } else if (in_view && postponed) {
-        verb_warn_on(v, m->alias, "this user is removed, so the forward to %s returns only if this user is restored",
+        verb_warn_on(v, m->alias,
+                     CODED("restore.forward_waits address",
+                           "this user is removed, so the forward to %s returns only if this user is restored"),
                      verb_safe(&v->arena, t->new_name));
     } else if (in_view && e == ERR_LIMIT) {
-        verb_warn_on(v, t->new_name, "the user is not added to %s again, because that would exceed a limit",
-                     verb_safe(&v->arena, m->alias));
+        verb_warn_on(
+            v, t->new_name,
+            CODED("restore.rejoin_limit alias", "the user is not added to %s again, because that would exceed a limit"),
+            verb_safe(&v->arena, m->alias));
     } else if (in_view) {
         verb_warn_on(v, t->new_name,
-                     "the user is not added to %s again, because an alias was removed or has another use now",
+                     CODED("restore.alias_changed alias",
+                           "the user is not added to %s again, because an alias was removed or has another use now"),
                      verb_safe(&v->arena, m->alias));
     }
     return OK;
@@ -363,11 +369,13 @@ static enum err right_return_or_warn(struct verb *v, const struct verb_transitio
     TRY(verb_in_view(v, g->holder, &in_view));
     if (in_view && postponed) {
         verb_warn_on(v, g->holder,
-                     "this user is removed, so the right to send from %s returns only if this user is restored",
+                     CODED("restore.identity_waits address",
+                           "this user is removed, so the right to send from %s returns only if this user is restored"),
                      verb_safe(&v->arena, g->address));
     } else if (in_view) {
         verb_warn_on(v, g->holder,
-                     "the right to send from %s is not restored, because that user or that address has changed",
+                     CODED("restore.identity_changed address",
+                           "the right to send from %s is not restored, because that user or that address has changed"),
                      verb_safe(&v->arena, g->address));
     }
     return OK;
@@ -386,8 +394,10 @@ enum err verb_rejoin(struct verb *v, const struct verb_transition *t, const Pb__
         TRY(right_return_or_warn(v, t, saved->grants[i]));
     }
     if (saved->incomplete) {
-        verb_warn_on(v, t->new_name,
-                     "the user had too many memberships and sender identities to record, so only some were restored");
+        verb_warn_on(
+            v, t->new_name,
+            CODED("restore.partial_memberships",
+                  "the user had too many memberships and sender identities to record, so only some were restored"));
     }
     return OK;
 }

@@ -69,7 +69,9 @@ static void rights_ended_warn(struct verb *v, const char *holder, const struct r
 {
     const char *ended = verb_targets_text(v, &f->ended);
     if (!verb_is_scoped(v) && ended != NULL) {
-        verb_warn_on(v, holder, "this user has lost sender identities in domains of another owner: %s",
+        verb_warn_on(v, holder,
+                     CODED("transition.identities_lost addresses",
+                           "this user has lost sender identities in domains of another owner: %s"),
                      verb_safe(&v->arena, ended));
     }
 }
@@ -272,7 +274,9 @@ enum err verb_send_rights_confine_saved(struct verb *v, const char *user, Pb__Se
     TRY(tenant_filter_make(v, user, &f));
     const enum err e = rights_filter_run(v, &f, io);
     if (e == OK) {
-        verb_warn_on(v, user, "the user's sender identities in domains of other owners are not restored");
+        verb_warn_on(v, user,
+                     CODED("restore.foreign_identities",
+                           "the user's sender identities in domains of other owners are not restored"));
     }
     TRY(store_optional(e));
     *out_any_left = rights_of(io).n > 0;

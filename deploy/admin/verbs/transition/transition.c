@@ -41,9 +41,11 @@ static enum err membership_end_visit(struct verb *v, struct verb_membership *m, 
     }
     const char *rest = m->has_others ? "" : ", which had no other target and is no alias or forward any more";
     if (t->kind == TRANSITION_USER_REMOVAL) { /* `user restore` undoes this. */
-        verb_say(v, "taken off %s%s", verb_safe(&v->arena, alias), rest);
+        verb_say(v, CODED("transition.taken_off alias _", "taken off %s%s"), verb_safe(&v->arena, alias), rest);
     } else {
-        verb_warn_on(v, m->search->user, "the address was taken off %s%s", verb_safe(&v->arena, alias), rest);
+        verb_warn_on(v, m->search->user,
+                     CODED("transition.address_taken_off alias _", "the address was taken off %s%s"),
+                     verb_safe(&v->arena, alias), rest);
     }
     if (!m->has_others && m->forwarder == 0) {
         verb_freed_address_warn(v, alias);
@@ -229,7 +231,9 @@ static enum err inherited_membership_warn(struct verb *v, struct verb_membership
     bool in_view;
     TRY(verb_in_view(v, m->alias, &in_view));
     if (in_view) {
-        verb_warn_on(v, m->search->user, "%s had this address as a target already, so the new user gets its mail",
+        verb_warn_on(v, m->search->user,
+                     CODED("transition.already_target alias",
+                           "%s had this address as a target already, so the new user gets its mail"),
                      verb_safe(&v->arena, m->alias));
     }
     return OK;
@@ -240,7 +244,9 @@ static enum err inherited_right_warn(struct verb *v, const char *holder, const c
     bool in_view;
     TRY(verb_in_view(v, holder, &in_view));
     if (in_view) {
-        verb_warn_on(v, address, "%s had the right to send from this address already, and keeps it",
+        verb_warn_on(v, address,
+                     CODED("transition.already_sender address",
+                           "%s had the right to send from this address already, and keeps it"),
                      verb_safe(&v->arena, holder));
     }
     return OK;

@@ -44,7 +44,8 @@ static void forward_warn(struct verb *v, const char *user, const struct verb_tar
 {
     for (size_t i = 0; i < targets->n; i++) {
         if (!verb_name_same(v, targets->list[i], user)) {
-            verb_warn_on(v, user, "this user's mail is still forwarded to %s", verb_safe(&v->arena, targets->list[i]));
+            verb_warn_on(v, user, CODED("forward.stays targets", "this user's mail is still forwarded to %s"),
+                         verb_safe(&v->arena, targets->list[i]));
         }
     }
 }

@@ -92,13 +92,16 @@ static enum err strength_check(struct verb *v, const char *param, const char *ad
     }
     if (password_is_short(p->text) && (verb_is_scoped(v) || caller_is_person(v))) {
         verb_code(v, "weak_password");
-        return verb_fail(v, ERR_INVAL, param, "a password must have at least %d characters", PASSWORD_CHARACTERS_MIN);
+        return verb_fail(v, ERR_INVAL, param,
+                         CODED("password.short least", "a password must have at least %d characters"),
+                         PASSWORD_CHARACTERS_MIN);
     }
     if (caller_is_person(v)) {
         verb_code(v, "common_password");
-        return verb_fail(v, ERR_INVAL, param, "the password is easy to guess; use several unrelated words");
+        return verb_fail(v, ERR_INVAL, param,
+                         CODED("common_password", "the password is easy to guess; use several unrelated words"));
     }
-    verb_warn(v, "the password is easy to guess");
+    verb_warn(v, CODED("password.guessable", "the password is easy to guess"));
     return OK;
 }
 
@@ -118,8 +121,9 @@ enum err verb_credentials_replace(struct verb *v, const Pb__Credentials *has, Pb
         TRY(password_of_hash(v, &h, &p));
     } else if (looks_like_hash(p.text, e)) {
         return verb_fail_plain(v, ERR_INVAL, "password",
-                               "the input looks like a password hash, but %s; the password was not set",
-                               hash_problem(e == ERR_NOTFOUND ? ERR_UNSUPPORTED : e));
+                               CODED("password.bad_hash_input reason",
+                                     "the input looks like a password hash, but %p; the password was not set"),
+                               NESTED(hash_problem(e == ERR_NOTFOUND ? ERR_UNSUPPORTED : e)));
     }
     if (has != NULL) {
         TRY(verb_password_is_set(&p, has, &is_set));
@@ -129,7 +133,9 @@ enum err verb_credentials_replace(struct verb *v, const Pb__Credentials *has, Pb
         return OK;
     }
     if (e == OK) {
-        verb_warn_plain(v, "the input is a password hash or begins with a scheme name, so it was imported as a hash");
+        verb_warn_plain(
+            v, CODED("password.taken_as_hash",
+                     "the input is a password hash or begins with a scheme name, so it was imported as a hash"));
     }
     TRY(strength_check(v, "password", verb_subject(v), &p));
     return verb_password_make(v, &p, out);
@@ -147,11 +153,14 @@ enum err verb_password_take_for(struct verb *v, const char *param, const char *a
     TRY(verb_secret(v, param, &text));
     if (text.n == 0 || text.n > HASH_CLEAR_BYTES_MAX || slice_find(text, '\0') < text.n ||
         slice_find(text, '\r') < text.n || slice_find(text, '\n') < text.n) {
-        return verb_fail(v, ERR_INVAL, param, "a password must be one line of 1 to %d bytes", HASH_CLEAR_BYTES_MAX);
+        return verb_fail(v, ERR_INVAL, param,
+                         CODED("password.line most", "a password must be one line of 1 to %d bytes"),
+                         HASH_CLEAR_BYTES_MAX);
     }
     if (looks_like_hash(text, hash_parse(without_leading_space(text), NULL, &h))) {
-        return verb_fail(v, ERR_INVAL, param,
-                         "the input looks like a password hash, so it was not accepted as the password");
+        return verb_fail(
+            v, ERR_INVAL, param,
+            CODED("password.hash", "the input looks like a password hash, so it was not accepted as the password"));
     }
     *out = (struct verb_password){.text = text};
     return strength_check(v, param, address, out);
@@ -174,7 +183,8 @@ enum err verb_hash_take(struct verb *v, const char *param, const char *scheme, s
     if (e == ERR_NOTFOUND && verb_param_find(v->def, "scheme") != NULL) {
         hint = "; write {SCHEME} before it, or use --scheme";
     }
-    return verb_fail_on(v, ERR_INVAL, param, verb_subject(v), "the hash %s%s", hash_problem(e), hint);
+    return verb_fail_on(v, ERR_INVAL, param, verb_subject(v), CODED("password.bad_hash reason _", "the hash %p%s"),
+                        NESTED(hash_problem(e)), hint);
 }
 
 /* DES and bcrypt read only the beginning of a password, so they would take a new one for the old one. */

@@ -98,7 +98,9 @@ enum err verb_identity_change(struct verb *v, verb_identity_edit edit)
     struct grants_change change = {.addresses = verb_texts(v, "address"), .edit = edit};
     for (size_t i = 0; i < change.addresses.n; i++) {
         if (grant_parse(v, change.addresses.list[i], &change.addresses.list[i]) != OK) {
-            return verb_fail(v, ERR_INVAL, "address", "argument %zu is neither user@domain nor @domain", i + 2);
+            return verb_fail(v, ERR_INVAL, "address",
+                             CODED("identity.bad_argument number", "argument %zu is neither user@domain nor @domain"),
+                             i + 2);
         }
     }
     TRY(verb_account_find(v, verb_text(v, "user"), &account));
@@ -175,14 +177,17 @@ enum err verb_identity_replace(struct verb *v, const char *address, const char *
     struct grants_change change = {.addresses = verb_texts(v, param)};
     if (change.addresses.n > GRANTS_AT_ONCE_MAX) {
         return verb_fail(v, ERR_INVAL, param,
-                         "the list must not have more than %d grants (addresses or domains to send as)",
+                         CODED("identity.limit most",
+                               "the list must not have more than %d grants (addresses or domains to send as)"),
                          GRANTS_AT_ONCE_MAX);
     }
     for (size_t i = 0; i < change.addresses.n; i++) {
         if (grant_parse(v, change.addresses.list[i], &change.addresses.list[i]) != OK ||
             domain_name_problem(mail_address_split_str(change.addresses.list[i]).domain, DOMAIN_REMOTE) != NULL) {
             return verb_fail(v, ERR_INVAL, param,
-                             "grant %zu in the list of sender identities is neither user@domain nor @domain", i + 1);
+                             CODED("identity.bad_grant number",
+                                   "grant %zu in the list of sender identities is neither user@domain nor @domain"),
+                             i + 1);
         }
     }
     TRY(verb_account_find(v, address, &user));

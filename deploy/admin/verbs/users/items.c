@@ -16,7 +16,7 @@ void verb_file_messages(struct verb *v, const char *label, const struct import_s
         if (m->line > 0) {
             snprintf(line, sizeof(line), ":%u", m->line);
         }
-        verb_advise(v, "%s%s: %s%s", verb_safe(&arena, label), line,
+        verb_advise(v, CODED("list.remark file _ _ diagnosis", "%s%s: %s%s"), verb_safe(&arena, label), line,
                     m->bad ? "" : "note: ", verb_safe(&arena, m->text));
     }
 }
@@ -34,7 +34,7 @@ static enum err items_gather(struct verb *v, const char *param, import_item_kind
         verb_file_messages(v, "pillarbox ctl", set);
         return OK;
     }
-    TRY(verb_fail_why(v, verb_read(v, "file", &file, &why), &why));
+    TRY(verb_fail_coded(v, verb_read(v, "file", &file, &why), "input.unreadable", &why));
     TRY(import_list_read(set, kind, &file, out));
     verb_file_messages(v, verb_input_label(v, "file"), set);
     return OK;
@@ -45,9 +45,10 @@ enum err verb_items_read(struct verb *v, const char *param, import_item_kind kin
 {
     struct import_list list = {.n = 0};
     enum err e = items_gather(v, param, kind, set, &list);
-    TRY(verb_fail_why(v, e, &(struct buf){0}));
+    TRY(verb_fail_coded(v, e, "input.unreadable", &(struct buf){0}));
     if (set->n_bad > 0) {
-        return verb_fail(v, ERR_INVAL, param, "some entries are not valid, so nothing was changed");
+        return verb_fail(v, ERR_INVAL, param,
+                         CODED("list.invalid", "some entries are not valid, so nothing was changed"));
     }
     *out = verb_set_of(list.items, list.n);
     return OK;

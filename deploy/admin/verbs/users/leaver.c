@@ -54,7 +54,9 @@ enum err verb_leaver_return(struct verb *v, const char *user)
     if (forward.n == 0) {
         return store_optional(verb_setting_change(v, KIND, user, leaver_mark_edit, NULL));
     }
-    verb_warn_on(v, user, "this user was marked as having left, and their personal mail is still forwarded to %s",
+    verb_warn_on(v, user,
+                 CODED("leave.returned address",
+                       "this user was marked as having left, and their personal mail is still forwarded to %s"),
                  verb_safe(&v->arena, forward.list[0]));
     mark.returned = true;
     return verb_setting_change(v, KIND, user, leaver_mark_edit, &mark);

@@ -123,7 +123,8 @@ static enum err whole_list_add(struct verb *v, struct verb_list_part *part, void
     if (all->n + part->n > SORTED_USERS_MAX || ++all->calls > SORTED_CALLS_MAX) {
         verb_code(v, "too_many_to_sort");
         return verb_fail(v, ERR_LIMIT, "sort",
-                         "at most 10,000 users can be sorted; narrow the list with a domain or a search");
+                         CODED("user.many_to_sort",
+                               "at most 10,000 users can be sorted; narrow the list with a domain or a search"));
     }
     for (size_t i = 0; i < part->n; i++) {
         Pb__DirectoryItem *copy = arena_alloc(all->arena, sizeof(*copy));

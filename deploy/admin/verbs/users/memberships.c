@@ -46,10 +46,12 @@ static void membership_warn(struct verb *v, const struct verb_membership *m, str
     } else if (m->forwarder != 0) {
         unread = verb_mailbox_is_unread(v, m->alias, leaver);
     } else {
-        verb_warn(v,
+        verb_warn(
+            v,
+            CODED("leave.earlier address",
                   "%s is the address of a user who left earlier. The address has no mailbox and only forwards mail, so "
-                  "it will stop working when its forward is removed; to keep the address, add it again as an alias",
-                  verb_safe(&v->arena, m->alias));
+                  "it will stop working when its forward is removed; to keep the address, add it again as an alias"),
+            verb_safe(&v->arena, m->alias));
     }
     if (unread) {
         verb_unread_warn(v, m->alias);

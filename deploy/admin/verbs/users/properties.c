@@ -15,8 +15,8 @@ enum err verb_property_check(struct verb *v, const struct verb_param *param, con
     while (strcmp(p->name, param->name) != 0) {
         p++;
     }
-    const char *problem = property_text_problem(p, slice_str(text), verb_texts(v, p->name).n - 1);
-    return problem != NULL ? verb_refuse(v, p->name, "%s", problem) : OK;
+    const struct phrase *problem = property_text_problem(p, slice_str(text), verb_texts(v, p->name).n - 1);
+    return problem != NULL ? verb_refuse(v, p->name, "%p", NESTED(problem)) : OK;
 }
 
 unsigned verb_properties_take(const struct verb *v, struct property_value io[PROPERTY_N])

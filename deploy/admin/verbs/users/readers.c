@@ -175,15 +175,18 @@ bool verb_address_is_unread(struct verb *v, const char *address, const char *lea
 void verb_unread_warn(struct verb *v, const char *address)
 {
     if (mail_address_is_whole_domain(address)) {
-        verb_warn(v, "nobody will read the mail of the catch-all %s", verb_safe(&v->arena, address));
+        verb_warn(v, CODED("leave.unread_catch_all address", "nobody will read the mail of the catch-all %s"),
+                  verb_safe(&v->arena, address));
         return;
     }
-    verb_warn(v, "mail for %s is still accepted, but nobody will read it", verb_safe(&v->arena, address));
+    verb_warn(v, CODED("leave.unread address", "mail for %s is still accepted, but nobody will read it"),
+              verb_safe(&v->arena, address));
 }
 
 void verb_unread_team_warn(struct verb *v, const char *team)
 {
-    verb_warn(v, "nobody is left to read the team mailbox %s; add a member to it", verb_safe(&v->arena, team));
+    verb_warn(v, CODED("leave.unread_team address", "nobody is left to read the team mailbox %s; add a member to it"),
+              verb_safe(&v->arena, team));
 }
 
 /* Adds the id to the array. Returns false if it is there already. */

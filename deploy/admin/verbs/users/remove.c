@@ -56,10 +56,12 @@ enum err verb_removal_queued(struct verb *v, struct shard_id shard, struct accou
 void verb_removal_queued_warn(struct verb *v, const char *address, const struct verb_removal *r)
 {
     if (r->queued > 0) {
-        verb_warn_queued(v, address, r->queued,
-                         "the user's outgoing mail stays in the queue; recipients that will still get it: %" PRIu64
-                         "; recipients on hold until an administrator releases or drops the mail: %" PRIu64,
-                         r->queued - r->held, r->held);
+        verb_warn_queued(
+            v, address, r->queued,
+            CODED("user.queued sent held",
+                  "the user's outgoing mail stays in the queue; recipients that will still get it: %" PRIu64
+                  "; recipients on hold until an administrator releases or drops the mail: %" PRIu64),
+            r->queued - r->held, r->held);
     }
 }
 
@@ -72,8 +74,9 @@ static enum err queued_guard(struct verb *v, const char *address, const struct v
     }
     verb_code(v, "mail_queued");
     return verb_fail_on(v, ERR_LOCKED, NULL, address,
-                        "the user still has outgoing mail in the queue, which some nodes would drop; repeat the "
-                        "removal once the mail has left or all nodes are upgraded");
+                        CODED("user.queue_needs_upgrade",
+                              "the user still has outgoing mail in the queue, which some nodes would drop; repeat the "
+                              "removal once the mail has left or all nodes are upgraded"));
 }
 
 /* Removes the account, and stores with it what the directory has about the user. */

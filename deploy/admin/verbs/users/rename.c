@@ -133,13 +133,16 @@ bool verb_rename_leads_to(struct verb *v, const struct verb_targets *alias, cons
 static enum err source_refuse(struct verb *v, const char *name, const char *source)
 {
     if (verb_is_scoped(v)) {
-        return verb_fail(v, ERR_LOCKED, NULL, "%s cannot be renamed while its mail is being migrated",
+        return verb_fail(v, ERR_LOCKED, NULL,
+                         CODED("user.moving address", "%s cannot be renamed while its mail is being migrated"),
                          verb_safe(&v->arena, name));
     }
-    return verb_fail(v, ERR_LOCKED, NULL,
-                     "the old server (source %s) still has the mail of %s, and stores it under this address; rename "
-                     "the user after you have finished the migration with `pillarbox ctl account switch`",
-                     source, verb_safe(&v->arena, name));
+    return verb_fail(
+        v, ERR_LOCKED, NULL,
+        CODED("user.rename_remote source address",
+              "the old server (source %s) still has the mail of %s, and stores it under this address; rename "
+              "the user after you have finished the migration with `pillarbox ctl account switch`"),
+        source, verb_safe(&v->arena, name));
 }
 
 enum err verb_rename_check_user(struct verb *v, const char *name, struct shard_id shard, struct account_id account)
@@ -426,7 +429,9 @@ static enum err setting_rewrite(struct verb *v, const Pb__Setting *setting, void
         TRY(verb_in_view(v, setting->name, &in_view));
     }
     if (in_view) {
-        verb_warn_on(v, setting->name, "the right to send from %s is not extended to %s, which has other users",
+        verb_warn_on(v, setting->name,
+                     CODED("user.rename_identity from to",
+                           "the right to send from %s is not extended to %s, which has other users"),
                      r->from, r->to);
     }
     TRY(senders_renamed(v, rename, setting, &listed));
@@ -481,6 +486,8 @@ enum err verb_rename_references(struct verb *v, const struct verb_rename *r)
 enum err verb_rename_interrupted(struct verb *v, enum err e, const char *subject)
 {
     verb_missing(v, e, subject, NULL);
-    verb_warn_plain(v, "the rename is not finished, but no mail is lost; run the same command again to finish it");
+    verb_warn_plain(v,
+                    CODED("user.rename_unfinished",
+                          "the rename is not finished, but no mail is lost; run the same command again to finish it"));
     return e;
 }

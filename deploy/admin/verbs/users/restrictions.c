@@ -74,10 +74,12 @@ enum err verb_access_protocols_check(struct verb *v, const struct verb_param *p,
     for (struct slice rest = slice_str(text); rest.n > 0;) {
         const uint32_t bit = access_protocol_bit(piece_take(&rest, ','));
         if (bit == 0) {
-            return verb_refuse(v, p->name,
-                               "--%s must be `all`, `none`, or a comma-separated list of imap, pop3, managesieve, "
-                               "submission and console",
-                               p->name);
+            return verb_refuse(
+                v, p->name,
+                CODED("access.bad_protocols option",
+                      "--%s must be `all`, `none`, or a comma-separated list of imap, pop3, managesieve, "
+                      "submission and console"),
+                p->name);
         }
         *out |= bit;
     }
@@ -91,9 +93,11 @@ enum err verb_access_networks_check(struct verb *v, const struct verb_param *p, 
     (void)out;
     if (strcmp(text, ACCESS_ANY_NETWORK) != 0 && (strlen(text) > ACCESS_NETWORKS_BYTES_MAX || !verb_printable(text) ||
                                                   networks_parse(text, &networks, &why) != OK || networks.n == 0)) {
-        return verb_refuse(v, p->name,
-                           "--networks must be `any`, or a comma-separated list of networks such as 192.0.2.0/24, with "
-                           "at most 256 networks and 4,000 characters");
+        return verb_refuse(
+            v, p->name,
+            CODED("access.bad_networks",
+                  "--networks must be `any`, or a comma-separated list of networks such as 192.0.2.0/24, with "
+                  "at most 256 networks and 4,000 characters"));
     }
     return OK;
 }
@@ -241,7 +245,8 @@ static const char *access_rule_words(struct verb *v, enum access_party party, co
 
 enum err verb_access_require(struct verb *v)
 {
-    return health_require_processes(v, HEALTH_ACCESS_ROLES, LEVEL_ACCESS, "would ignore the restrictions");
+    return health_require_processes(v, HEALTH_ACCESS_ROLES, LEVEL_ACCESS,
+                                    PHRASE("older_frontend.restrictions", "would ignore the restrictions"));
 }
 
 /* Allows and denies single protocols. The other protocols of a user who had no rule go on following the domain. */
@@ -341,7 +346,9 @@ enum err verb_access_change(struct verb *v, const struct verb_setting_owner *own
         TRY(verb_administrator_guard(v, "domain", owner->name));
     } else if (!verb_has_role(
                    v, ROLE_TENANT)) { /* The default also applies to the mailboxes of stronger administrators. */
-        return verb_fail(v, ERR_PERM, "domain", "only a tenant's administrator can change the default of a domain");
+        return verb_fail(
+            v, ERR_PERM, "domain",
+            CODED("access.domain_role", "only a tenant's administrator can change the default of a domain"));
     }
     return access_write(v, owner->name, &editing);
 }

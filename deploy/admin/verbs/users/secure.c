@@ -32,9 +32,13 @@ enum err verb_secure_repeat(struct verb *v, struct verb_secure *s, verb_secure_p
         if (s->found == 0) {
             return OK;
         }
-        verb_warn(v, "one of the account's settings was changed again while the account was being secured, so someone "
-                     "may still have access. The setting has been reset again; see the audit log for who changed it");
+        verb_warn(
+            v, CODED("secure.again",
+                     "one of the account's settings was changed again while the account was being secured, so someone "
+                     "may still have access. The setting has been reset again; see the audit log for who changed it"));
     }
-    return verb_fail(v, ERR_LOCKED, NULL,
-                     "the account could not be secured, because someone is still changing it; the audit log shows who");
+    return verb_fail(
+        v, ERR_LOCKED, NULL,
+        CODED("secure.still",
+              "the account could not be secured, because someone is still changing it; the audit log shows who"));
 }

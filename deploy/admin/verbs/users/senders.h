@@ -32,7 +32,7 @@ void verb_senders_give(struct verb *v, const struct verb_senders *lists);
 extern const struct verb_param verb_senders_params[];
 #define VERB_SENDERS_TOO_LARGE                                                                                         \
     {                                                                                                                  \
-        ERR_LIMIT, "a user's lists of senders must not exceed 64 KiB; nothing was changed"                             \
+        ERR_LIMIT, PHRASE("senders.large", "a user's lists of senders must not exceed 64 KiB; nothing was changed")    \
     }
 
 struct verb_senders_kind {

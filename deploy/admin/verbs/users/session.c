@@ -49,9 +49,11 @@ enum err verb_sessions_end(struct verb *v, bool partial)
 {
     verb_end(v);
     if (partial) {
-        return verb_fail(v, ERR_LIMIT, NULL,
-                         "the list is incomplete, because there are more sessions than fit in the 64 MiB that a node "
-                         "uses to track them");
+        return verb_fail(
+            v, ERR_LIMIT, NULL,
+            CODED("session.many",
+                  "the list is incomplete, because there are more sessions than fit in the 64 MiB that a node "
+                  "uses to track them"));
     }
     return OK;
 }
@@ -82,8 +84,9 @@ enum err verb_sessions_kick(struct verb *v, struct shard_id shard, struct accoun
     } while ((left > 0 || spent_ms < VERB_SESSIONS_UPDATE_MS) && spent_ms < WAIT_MS);
     if (left > 0) {
         return verb_fail(v, ERR_TIMEOUT, NULL,
-                         "%s: %u sessions are still open; check that their frontend is responding", verb_subject(v),
-                         left);
+                         CODED("session.still_open address sessions",
+                               "%s: %u sessions are still open; check that their frontend is responding"),
+                         verb_subject(v), left);
     }
     return OK;
 }

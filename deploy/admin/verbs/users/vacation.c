@@ -70,8 +70,10 @@ void verb_vacation_give(struct verb *v, const Pb__ResolvedTarget *account, const
     const int64_t now_s = (int64_t)(clock_wall_ms(clock_system()) / 1000);
     const bool waits = x->enabled && account_is_remote(v, account);
     if (waits) {
-        verb_warn(v, "automatic replies are not sent yet, because the account is still on its old server; they begin "
-                     "when the account is switched");
+        verb_warn(
+            v, CODED("away.remote",
+                     "automatic replies are not sent yet, because the account is still on its old server; they begin "
+                     "when the account is switched"));
     }
     verb_version(v, vacation_version(x));
     VERB_FIELDS(v, {"enabled", .flag = x->enabled}, {"subject", .text = x->subject}, {"text", .text = x->text},

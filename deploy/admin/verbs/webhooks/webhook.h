@@ -5,7 +5,7 @@
 #include "deploy/admin/verbs/webhooks/payload.h"
 #include "frontend/external/external_url.h"
 
-#define VERB_NO_WEBHOOK "there is no such webhook (see `pillarbox ctl webhook list`)"
+#define VERB_NO_WEBHOOK PHRASE("no_webhook", "there is no such webhook (see `pillarbox ctl webhook list`)")
 #define VERB_WEBHOOK_PARAM                                                                                             \
     {                                                                                                                  \
         "name", PARAM_WORD, PARAM_SUBJECT, "Name of the webhook."                                                      \

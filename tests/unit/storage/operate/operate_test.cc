@@ -123,7 +123,7 @@ TEST_F(Counter, no_window_has_more_than_the_limit_and_nothing_is_refused_for_lon
             passed.emplace_back(now, n);
         } else {
             ASSERT_FALSE(fits(n, kHour + 5 * kMinute, 8, 40) && fits(n, kDay + kHour, 100, 470)) << i;
-            reasons.insert(excess.text);
+            reasons.insert(phrase_text(phrase_in(&excess.reason)));
         }
     }
     EXPECT_EQ((std::set<std::string>{"more than 8 messages in an hour", "more than 40 recipients in an hour",
