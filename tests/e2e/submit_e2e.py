@@ -75,8 +75,9 @@ class TwoDomains(ScriptCase):
         writer = self.user("writer")
         self.submit(writer, mover, "anna@example.test")
         refusal, = self.stored(writer, 1)
-        self.assertIn(grumpy, refusal["From"])
-        self.assertEqual({re.search(r"\bd=([^;]+)", field)[1] for field in refusal.get_all("DKIM-Signature")}, {"shop.test"})
+        self.assertEqual((refusal["From"], refusal["DKIM-Signature"]), ("<MAILER-DAEMON@mail.example.test>", None))
+        self.assertIn(f"Final-Recipient: rfc822; {mover}", refusal.as_string())
+        self.assertNotRegex(refusal.as_string(), r"grumpy|shop\.test")
 
     # --- limits ---
 
