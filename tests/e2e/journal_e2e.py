@@ -53,7 +53,7 @@ class Case(ListCase):
 
 class Copies(Case):
     def test_a_copy_has_the_null_sender_the_blind_recipients_and_the_same_octets(self):
-        self.send("hello", self.ann, self.bob, fields="Message-ID: broken\r\nX-Envelope-To: <forged@far.test>\r\n")
+        self.send("hello", self.ann, self.bob, fields="Message-ID: <broken>\r\nX-Envelope-To: <forged@far.test>\r\n")
         self.drain()
         copy, = self.remote.messages_to(self.sink)
         fields = f"X-Envelope-From: <{PROVEN}>\r\nX-Envelope-To: <{self.ann}>\r\nX-Envelope-To: <{self.bob}>\r\n".encode()
@@ -72,6 +72,16 @@ class Copies(Case):
             self.assertRegex(copy["Message-ID"] or "", r"^<\w+@[\w.]+>$")
         self.assertEqual(len({copy["Message-ID"].partition("@")[0] for copy in copies}), 4)
         self.assertEqual([message["Message-ID"] for message in self.stored(self.ann, 2)], [None, None])
+
+    def test_a_message_id_that_an_archiver_cannot_read_counts_as_none(self):
+        unusable = ("Message-ID: (none)", "Message-ID: null", "Message-ID : <a@far.test>", "Message-ID: (a comment)\r\n <b@far.test>")
+        usable = ("Message-ID: <1234>", "Message-Id:\r\n <d@far.test>", "Message-ID: e@far.test")
+        for field in unusable + usable:
+            self.send("fax", self.ann, fields=field + "\r\n")
+        self.drain()
+        copies = [m.data.decode() for m in self.remote.messages_to(self.sink)]
+        self.assertCountEqual([field for field in unusable + usable for copy in copies if field in copy and "@journal.invalid>" in copy], unusable)
+        self.assertEqual(len(copies), 7)
 
     def test_the_copies_of_submitted_mail_are_signed(self):
         sender, colleague = self.people(f"signed{next(numbers)}x", 2)

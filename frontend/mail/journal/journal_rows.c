@@ -7,6 +7,7 @@
 #include "proto/mail/trace_id.h"
 #include "proto/message/mail_address.h"
 #include "proto/message/message.h"
+#include "proto/message/message_id.h"
 
 /* A copy that fails causes no DSN. FORWARDED makes storage hold a copy that has expired, instead of dropping it. 8BIT
  * is set whatever the content is, because a 7-bit message is sent unchanged in either case. */
@@ -44,12 +45,23 @@ static bool line_is_repeated(const struct journals *j, const struct journal_line
     return false;
 }
 
+/* Piler takes the id only from the first line of the field, or from the second if the first is empty. */
+static bool id_is_readable(struct slice name, struct slice field)
+{
+    const struct slice value = slice_trim(slice_sub(field, name.n + 1, field.n));
+    const struct slice line = slice_trim(slice_sub(value, 0, slice_find(value, '\n')));
+    if (field.p[name.n] != ':') {
+        return false;
+    }
+    return msg_id_lacks_only_brackets(line) || (slice_istarts_with(line, "<") && slice_trim(trace_id_bare(line)).n > 0);
+}
+
 bool journal_header_has_id(struct slice header)
 {
     struct slice name, value, field;
     while (msg_header_next(&header, &name, &value, &field)) {
         if (slice_ieq_str(name, "Message-ID")) {
-            return slice_trim(trace_id_bare(value)).n > 0;
+            return id_is_readable(name, field);
         }
     }
     return false;

@@ -12,6 +12,7 @@
 #include "frontend/smtp/message/smtp_waiting.h"
 #include "proto/base/minmax.h"
 #include "proto/base/scope.h"
+#include "proto/message/field.h"
 #include "proto/mail/flags.h"
 #include "proto/base/outage.h"
 
@@ -176,6 +177,14 @@ static bool rcpt_is_refused(const struct smtp_envelope *e, const struct smtp_rcp
            (e->per_rcpt && smtp_sieve_refusal(e, r) != NULL);
 }
 
+static bool record_has_id(const struct msg_record *record)
+{
+    if ((record->headers_cut & MSG_FIELD_BIT(MSG_FIELD_MESSAGE_ID)) != 0) {
+        return record->message_id != 0;
+    }
+    return journal_header_has_id(record->headers);
+}
+
 /* LMTP may need several commits. Archivers drop a second message with the same Message-ID, so the first commit that
  * succeeds queues the copy, with the recipients of all commits. */
 static enum err journal_pack(struct smtp_body *b, uint32_t commit_shard, const struct submit_content *outgoing,
@@ -200,8 +209,7 @@ static enum err journal_pack(struct smtp_body *b, uint32_t commit_shard, const s
                                             .flags = e->options.flags,
                                             .unproven_authors = e->unproven_authors,
                                             .signatures = buf_slice(&outgoing->signatures),
-                                            .has_message_id =
-                                                record.message_id != 0 || journal_header_has_id(record.headers)};
+                                            .has_message_id = record_has_id(&record)};
     return journal_rows_pack(&e->journals, message, arena, out);
 }
 
