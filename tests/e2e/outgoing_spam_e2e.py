@@ -74,6 +74,17 @@ class Verdicts(Case):
         self.assertRegex(self.submit("footer-" + self.far), "^250 ")
         self.assertTrue(self.left_for("footer-" + self.far).data.endswith(b"\r\nGr=C3=BC=C3=9Fe\r\n"))
 
+    def test_a_header_in_utf8_is_encoded_before_a_milter_signs_it(self):
+        self.at_end(packet("i", 0, "DKIM-Signature", "v=1; d=example.test; h=from:subject:cc"), packet("a"))
+        for to, cc, is_ascii in (self.far, "ann@far.test", True), ("other-" + self.far, "jörg@far.test", False):
+            message = f"From: {self.user}\r\nCc: {cc}\r\nSubject: Grüße\r\n\r\nHello.\r\n"
+            with smtplib.SMTP("127.0.0.1", self.server.ports["submission"]) as client:
+                client.login(self.user, "pw")
+                self.assertRegex(transact(client, self.user, [to], message.encode(), "SMTPUTF8"), "^250 ")
+            left = self.left_for(to).data
+            self.assertEqual(left.isascii(), is_ascii)
+            self.assertIn(f"Cc: {cc}\r\n".encode(), left)
+
     def test_good_mail_leaves_signed_with_the_milters_footer_and_without_a_rating(self):
         self.at_end(packet("b", b"Hello.\r\n-- \r\nA footer.\r\n"), packet("a"))
         self.assertRegex(self.submit(self.far, tell=True), "^250 ")

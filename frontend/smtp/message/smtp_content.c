@@ -1,6 +1,7 @@
 #include "frontend/smtp/message/smtp_content.h"
 
 #include "frontend/mail/dsn/dsn_returned.h"
+#include "frontend/mail/queued/queued_header.h"
 #include "frontend/mail/screen/forgery.h"
 #include "frontend/mail/submit_downgrade.h"
 #include "frontend/net/fiber.h"
@@ -463,6 +464,15 @@ static enum err check_filtered_authors(struct smtp_content *c, const struct smtp
     return submit_content_set_author(&c->outgoing, s->account.name, authors.domain);
 }
 
+/* The relay cannot encode a header that a milter has signed. So a header stays in UTF-8 only if it has no ASCII form.
+ */
+static bool needs_utf8_header(const struct smtp_content *c)
+{
+    SCOPED_BUF(ascii, QUEUED_HEADER_BYTES_MAX);
+    return c->session->envelope.options.utf8 &&
+           queued_header_to_ascii(buf_slice(&c->inspect.mail.header), &ascii) != OK;
+}
+
 /* A milter must sign what will leave. The message passes `downgrade` afterwards too, since filters may add text. */
 static enum err convert_for_filters(struct smtp_content *c)
 {
@@ -475,7 +485,7 @@ static enum err convert_for_filters(struct smtp_content *c)
     }
     SCOPED(spooled_fini) struct spooled_message other = {.body.fd = -1};
     spooled_init(&other, smtp_session_spool(c->session));
-    TRY(submit_downgrade(&c->inspect.mail, c->session->envelope.options.utf8, &other));
+    TRY(submit_downgrade(&c->inspect.mail, needs_utf8_header(c), &other));
     const struct spooled_message original = c->inspect.mail;
     c->inspect.mail = other;
     other = original;
