@@ -211,6 +211,13 @@ class Staff(recovery_e2e.Case):
         imported(("cy", "ann,new", ""), ("di", "sales", "much"), ("eve", "", ""), ("fay", "sales", ""))
         self.assertEqual({alias: sorted(targets) for alias, targets in self.aliases().items()}, {**stored, "sales": ["cy", "di", "fay"]})
 
+    def test_a_person_does_not_become_a_colleagues_alias(self):
+        rows = [f"Bob;bob@{self.domain};cy\n", f"Cy;cy@{self.domain};\n"]
+        for order in rows, rows[::-1]:
+            found = self.by_ctl(("Name;E-mail;Aliases\n" + "".join(order)).encode(), "--invite", "--skip-bad")
+            self.assertIn(f"cy@{self.domain} has a row of its own", str(found["problems"]))
+            self.assertEqual((sorted(self.mailboxes()), self.aliases()), (["ann"], {}))
+
     def test_the_first_hundred_problems_are_listed(self):
         for rows in ["no address"] * 5000, [f"x@other{n}.test" for n in range(150)]:
             request = {"file": "\n".join(["E-mail", *rows]), "invite": True}

@@ -222,9 +222,10 @@ static enum err entries_compare(struct verb *v, struct verb_import *job)
         "user, or import the row with `-` as its id")
 
 /* NULL: it can be done. */
-static const struct phrase *entry_problem(const struct verb *v, const struct import_entry *e,
-                                          const struct verb_import_found *found, bool to_itself)
+static const struct phrase *entry_problem(const struct verb *v, const struct verb_import *job,
+                                          const struct import_entry *e, bool to_itself)
 {
+    const struct verb_import_found *found = &job->found[e->index];
     bool user = e->password != NULL || found->is_user;
     bool of_user = (properties_present(e->values) & ~PROPERTY_BIT(PROPERTY_NAME)) != 0;
     if (found->cut) {
@@ -257,6 +258,10 @@ static const struct phrase *entry_problem(const struct verb *v, const struct imp
     }
     if (user && e->only_alias) {
         return PHRASE("import.is_user", "is a user, but the file lists it as an alias of another address");
+    }
+    if (verb_import_is_row_alias(job, e) && e->named && !found->is_alias) {
+        return PHRASE("import.own_row",
+                      "has a row of its own, but the file also lists it as an alias of another address");
     }
     if (!user && to_itself) {
         return PHRASE("import.own_target", "is its own target, but is not a user; import the users first");
@@ -403,7 +408,7 @@ static enum err entry_check(struct verb *v, struct verb_import *job, struct impo
     struct verb_import_found *found = &job->found[e->index];
     TRY(verb_import_invitee_decide(v, job, e));
     TRY(verb_import_person_check(v, job, e));
-    const struct phrase *problem = entry_problem(v, e, found, verb_import_names_itself(v, e));
+    const struct phrase *problem = entry_problem(v, job, e, verb_import_names_itself(v, e));
     if (found->unrecognised && job->prune) {
         problem = UNRECOGNISED;
     }
