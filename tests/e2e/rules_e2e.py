@@ -115,6 +115,11 @@ class Usual(RulesCase):
             self.rule("r", **{member: "*@other.test"}, folder="Archive")
             self.assertEqual([self.arrives_in(field, a) for a in ("x@other.test", "x@another.test")], ["Archive", "INBOX"], member)
 
+    def test_a_star_before_a_dot_stands_for_all_subdomains(self):
+        for text in "*.other.test", "*@*.other.test":
+            self.rule("r", **{"from": text}, folder="Archive")
+            self.assertEqual([self.arrives_in("From", a) for a in ("x@news.other.test", "x@another.test")], ["Archive", "INBOX"], text)
+
     def test_no_other_spelling_widens_a_rule(self):
         for text, sender in ("xn--mller-kva", "Müller <a@far.test>"), ("\u00ad", "a@far.test"):
             self.rule("r", **{"from": text}, folder="Archive")

@@ -46,6 +46,18 @@ static const struct verb_param rule_set_params[] = {
     {NULL},
 };
 
+/* People write a domain as "*@example.org", and its subdomains as "*.example.org". The lists of senders accept both. */
+static const char *wildcard_strip(const char *text)
+{
+    if (strncmp(text, "*@*.", 4) == 0) {
+        return text + 3;
+    }
+    if (strncmp(text, "*@", 2) == 0 || strncmp(text, "*.", 2) == 0) {
+        return text + 1;
+    }
+    return text;
+}
+
 static const char *part_given(const struct verb *v, enum rule_part part)
 {
     const char *name = rule_part_names[part];
@@ -56,8 +68,8 @@ static const char *part_given(const struct verb *v, enum rule_part part)
         return verb_number(v, name) != 0 ? RULE_YES : NULL;
     }
     const char *text = verb_text(v, name);
-    if (part >= RULE_FROM && part <= RULE_TO_IS && strncmp(text, "*@", 2) == 0) {
-        return text + 1; /* People write a domain so, and the lists of senders accept it. */
+    if (part >= RULE_FROM && part <= RULE_TO_IS) {
+        return wildcard_strip(text);
     }
     return text;
 }
