@@ -39,3 +39,18 @@ export const short = {
     await tab.top.locator('[lang=en]', { hasText: 'reserved for the bounces' }).waitFor();
   },
 };
+
+export const long = {
+  async aTranslatedMessageShowsTheUsersTextAsItWasTyped(tab, world) {
+    const ann = 'ann@literal.example';
+    await tab.signIn(ann, await world.customer('literal', ['ann']));
+    await tab.press('Away and forward');
+    await prefer(tab, ['de']);
+    tab.allowed.push(422);
+    await tab.submit('Absender speichern', { 'Blockierte Absender': '%s%n100%' });
+    await tab.sees("'%s%n100%' ist weder eine Adresse noch eine Domain.");
+    const typed = "{reason}$&'%s@home";
+    await tab.submit('Weiterleitung speichern', { 'Weiterleiten an': typed });
+    await tab.sees(`Die Domain von ${typed} ist unvollständig`);
+  },
+};
