@@ -110,6 +110,13 @@ class Audit(Tenants):
         self.assertEqual({line["who"] for line in self.b.items("/audit?search=provider")}, {"provider"})
         self.assertEqual(self.a.items("/audit?search=sought"), [])
 
+    def test_a_search_finds_an_address_as_people_write_it(self):
+        self.order("idn", "müller.test")
+        self.provider.put("/users/jörg@müller.test", {"password_hash": HASH})
+        self.lines(self.provider, "jörg@xn--mller-kva.test")
+        for words in "JÖRG", "müller", "jörg@müller.test":
+            self.assertIn("jörg@xn--mller-kva.test", [line["subject"] for line in self.provider.items("/audit?search=" + words)], words)
+
     def test_a_later_owner_of_a_name_sees_nothing_earlier(self):
         self.order("c", "c.test")
         self.provider.put("/users/secret@c.test", {"password_hash": HASH})

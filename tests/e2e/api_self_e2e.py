@@ -186,6 +186,54 @@ class Deleted(SelfCase):
         self.assertEqual(self.server.ctl("account", "undelete", user, "--copies").stdout, "1 of 1 messages are back\n")
         self.assertEqual(self.count(user, "INBOX"), 3)
 
+    def test_a_message_that_was_filed_back_returns_once(self):
+        user, me, base = self.own("undecided")
+        self.deliver(user, b"Subject: to and fro\r\n\r\nText.\r\n")
+        self.file(user, "INBOX", "Archive")
+        self.file(user, "Archive", "INBOX")
+        self.lose(user, "INBOX")
+        self.assertEqual([me.post(base + "/undelete", {})["restored"] for _ in range(2)], [1, 0])
+
+    def test_copies_that_were_deleted_together_return_together(self):
+        user, me, base = self.own("doubling")
+        self.deliver(user, b"Subject: doubled\r\n\r\nText.\r\n")
+        client = self.wire_imap(user)
+        for command in "SELECT INBOX", "COPY 1 INBOX":
+            client.must(command)
+        self.lose(user, "INBOX")
+        self.assertEqual(me.post(base + "/undelete", {})["restored"], 2)
+
+    def test_a_lost_message_returns_to_the_folder_that_the_request_names(self):
+        user, me, base = self.own("naming")
+        for subject, destination in ("filed", "Archive"), ("lost", "Trash"):
+            self.deliver(user, f"Subject: {subject}\r\n\r\nText.\r\n".encode())
+            self.file(user, "INBOX", destination)
+        self.lose(user, "Trash")
+        self.assertEqual([m["subject"] for m in me.items(base + "/deleted/messages?mailbox=INBOX")], ["lost"])
+        requests = {"mailbox": "INBOX", "last_deletion": True}, {"mailbox": "INBOX", "since": "1h"}, {}
+        self.assertEqual([me.post(base + "/undelete", request)["restored"] for request in requests], [0, 1, 0])
+        self.assertEqual([self.count(user, folder) for folder in ("INBOX", "Archive", "Trash")], [1, 1, 0])
+
+    def test_an_undone_removal_restores_each_folder_but_no_deleted_copy(self):
+        user, _, base = self.own("mistaken")
+        self.deliver(user, b"From: a@far.test\r\nSubject: good\r\n\r\nText.\r\n")
+        client = self.wire_imap(user)
+        for command in "SELECT INBOX", "COPY 1 Sent":
+            client.must(command)
+        self.file(user, "INBOX", "Archive")
+        self.server.ctl("mail", "expunge", user, "--from", "a@far.test", "--since", "1h")
+        self.assertEqual([self.operator.post(base + "/undelete", {"removed": True})["restored"] for _ in range(2)], [2, 0])
+        self.assertEqual([self.count(user, folder) for folder in ("INBOX", "Archive", "Sent")], [0, 1, 1])
+
+    def test_a_search_finds_both_spellings_of_a_domain(self):
+        user, me, base = self.own("spelling")
+        senders = ["a@müller.test", "b@xn--mller-kva.test"]
+        for sender in *senders, "c@muller.test":
+            self.wire_imap(user).append("INBOX", f"From: {sender}\r\n\r\nText.\r\n".encode())
+        self.lose(user, "INBOX")
+        for words in "MÜLLER.test", "@xn--mller-kva.test":
+            self.assertEqual([m["from"] for m in me.items(base + "/deleted/messages?search=" + words)], senders)
+
     def test_a_removed_copy_does_not_hide_the_users_own(self):
         user, me, base = self.own("partly")
         self.deliver(user, b"From: a@far.test\r\nSubject: twice\r\n\r\nText.\r\n")

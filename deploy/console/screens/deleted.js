@@ -72,7 +72,8 @@ function tablesOf(address, groups, selection) {
   }
 
   /** @param {Group} group */
-  const restoreGroup = (group) => bringBack({ mailbox: group.mailbox, since: group.since, until: group.until }, () => restoredGroups.add(group));
+  const restoreGroup = (group) => bringBack({ mailbox: group.mailbox, since: group.since, until: group.until, last_deletion: true },
+    () => restoredGroups.add(group));
 
   /** @param {Message} message */
   const restoreMessage = (message) => bringBack({ ids: [message.id] }, () => {

@@ -137,14 +137,34 @@ static enum err is_wanted(const struct kept_page *p, const struct kept_key *at, 
     return OK;
 }
 
+static bool kept_is_in_period(const Pb__ReadKept *req, uint64_t ms)
+{
+    return ms >= req->since_ms && (req->until_ms == 0 || ms < req->until_ms);
+}
+
+/* Reads the row into *out_kept, which is valid until the next call. */
+static enum err kept_select(struct kept_page *p, const struct kept_key *at, struct kept *out_kept, bool *out_wanted)
+{
+    buf_reset(&p->value);
+    TRY(store_required(kept_get(p->store, p->account, at, &p->value, out_kept)));
+    return is_wanted(p, at, out_kept, out_wanted);
+}
+
 static enum err kept_take_shared(struct kept_page *p, const struct kept_key *at, const struct kept_row *row)
 {
+    struct kept kept;
+    struct kept_key shown = *at;
+    bool wanted;
     uint32_t references;
     TRY(email_ref_count(p->store, p->account, row->email, &references));
     if (references == 1) {
         return OK;
     }
-    return kept_add_row(p, at, &(struct kept){.row = *row}, references);
+    TRY(kept_select(p, at, &kept, &wanted));
+    if (!wanted || !kept_is_in_period(p->req, at->ms)) {
+        shown.mailbox = 0;
+    }
+    return kept_add_row(p, &shown, &(struct kept){.row = *row}, references);
 }
 
 /* Reads the message at this key and adds it if it is wanted. ERR_LIMIT: the page is full. */
@@ -159,9 +179,7 @@ static enum err kept_take_row(struct kept_page *p, const struct kept_key *at, co
     if (p->req->only_shared) {
         return kept_take_shared(p, at, row);
     }
-    buf_reset(&p->value);
-    TRY(store_required(kept_get(p->store, p->account, at, &p->value, &kept)));
-    TRY(is_wanted(p, at, &kept, &wanted));
+    TRY(kept_select(p, at, &kept, &wanted));
     if (!wanted) {
         return OK;
     }
@@ -183,7 +201,7 @@ static enum err kept_rows(struct kept_page *p, const struct kept_key *from)
         if (e != OK) {
             return store_optional(e);
         }
-        if (at.ms < p->req->since_ms || (p->req->until_ms != 0 && at.ms >= p->req->until_ms)) {
+        if (!p->req->only_shared && !kept_is_in_period(p->req, at.ms)) {
             return OK;
         }
         e = kept_take_row(p, &at, &row);
@@ -202,7 +220,7 @@ static enum err kept_read_page(struct kept_page *p)
     const uint64_t last_ms = p->req->until_ms - 1; /* Without a limit, this is the largest time. */
     if (p->req->backwards && (from.ms == 0 || from.ms > last_ms)) {
         from = (struct kept_key){last_ms, UINT32_MAX, UINT32_MAX};
-    } else if (!p->req->backwards && from.ms < p->req->since_ms) {
+    } else if (!p->req->backwards && !p->req->only_shared && from.ms < p->req->since_ms) {
         from = (struct kept_key){.ms = p->req->since_ms};
     }
     TRY(email_reader_open(&p->emails, p->store, p->account));

@@ -50,6 +50,20 @@ export const long = {
     assert.equal(await world.inbox_size(ann), 1);
   },
 
+  async aGroupBringsBackOnlyItsOwnMessages(tab, world) {
+    const ann = 'ann@exact.example';
+    const password = await world.customer('exact', ['ann']);
+    await world.delete_mail(ann, 'INBOX', ['First']);
+    await world.delete_mail(ann, 'INBOX', ['Unwanted'], 'Trash');
+    await world.delete_mail(ann, 'INBOX', ['Last']);
+    await world.delete_mail(ann, 'Trash', []);
+    await tab.signIn(ann, password);
+    await tab.press('Deleted mail');
+    await tab.page.getByRole('button', { name: /^Bring all back to Inbox/ }).click();
+    await tab.sees('Look in Inbox.');
+    assert.equal(await world.inbox_size(ann), 2);
+  },
+
   async userLearnsThatAnOwnSettingWasTheCause(tab, world) {
     const ann = 'ann@cause.example';
     const password = await world.customer('cause', ['ann', 'bob']);

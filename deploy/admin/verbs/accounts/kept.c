@@ -22,9 +22,15 @@ enum err verb_kept_open(struct verb *v, struct verb_kept_walk *out)
     out->request.until_ms = verb_number(v, "until");
     out->request.removed = verb_given(v, "removed");
     out->with_copies = verb_given(v, "copies");
-    kept_copies_init(&out->known, out->shard, out->account);
-    if (out->request.removed) { /* A removal is undone in every folder. */
-        return verb_require(v, FEATURE_REMOVED_MAIL);
+    Pb__ReadKept selection = out->request;
+    if (verb_given(v, "last_deletion")) {
+        selection = (Pb__ReadKept)PB__READ_KEPT__INIT;
+        selection.account = out->request.account;
+        selection.removed = out->request.removed;
+    }
+    kept_copies_init(&out->known, out->shard, &selection);
+    if (out->request.removed) {
+        TRY(verb_require(v, FEATURE_REMOVED_MAIL));
     }
     TRY(verb_backend(v, &backend));
     out->request.with_references = backend_has(backend, FEATURE_KEPT_COPIES);

@@ -19,7 +19,10 @@
      .role = ROLE_DOMAIN}, \
     {"copies", PARAM_FLAG, PARAM_OPTION, \
      "Also select the deleted copies of messages that a folder still has, or that were later deleted from another " \
-     "folder."}
+     "folder."}, \
+    {"last_deletion", PARAM_FLAG, PARAM_OPTION, \
+     "Select a message that was deleted from several folders only if the other filters match its last deletion. This " \
+     "selects exactly the messages of a group in the unfiltered list."}
 // clang-format on
 
 struct verb_kept_key {

@@ -2,18 +2,18 @@
  * and EXPUNGE, which leaves a kept row although the message was not lost.
  *
  * The copies that COPY or a script makes share an email, whose references are counted. If an email has more references
- * than kept rows, a folder still has the message, and all its kept rows are copies. Otherwise the rows of the folder
- * that had it last stand for the message, and the others are copies. Nothing is stored, so a row stops being a copy as
- * soon as the message is gone elsewhere. */
+ * than kept rows, a folder still has the message, and all its kept rows are copies. Otherwise the last deletion that
+ * the request selects restores the message, and the other rows are copies. Nothing is stored, so a row stops being a
+ * copy as soon as the message is gone elsewhere. */
 #pragma once
 
 #include "deploy/admin/verbs/verb.h"
 
 /* The first question about a shared email reads all kept rows of the account, without their headers. Each row that
- * shares its email then takes 24 bytes. */
+ * shares its email then takes 40 bytes. */
 struct kept_copies {
     struct shard_id shard;
-    struct account_id account;
+    Pb__ReadKept selection; /* Only the rows that it selects can restore a message. */
     bool is_read;
     struct buf rows;
 };
@@ -23,9 +23,12 @@ struct kept_reference {
     uint64_t email;
     uint32_t references;
     uint32_t mailbox;
+    uint64_t ms;
+    uint64_t flags;
 };
 
-void kept_copies_init(struct kept_copies *c, struct shard_id shard, struct account_id account);
+/* It copies the account and the filters of `selection`, whose name must outlive `c`. */
+void kept_copies_init(struct kept_copies *c, struct shard_id shard, const Pb__ReadKept *selection);
 void kept_copies_fini(struct kept_copies *c);
 
 /* Takes row i from a page that was read with `with_references`. ERR_CORRUPT. */

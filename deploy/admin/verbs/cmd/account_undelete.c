@@ -321,7 +321,7 @@ VERB(account_undelete) = {
     .help = "restore expunged messages, or list them (time of deletion, mailbox, date, size, From, Subject)",
     .params = account_undelete_params,
     .usage = "ADDRESS [--list [--json]] [--mailbox NAME] [--since TIME] [--until TIME] [--removed] [--copies] "
-             "[--id ID]... [--into FOLDER]",
+             "[--last-deletion] [--id ID]... [--into FOLDER]",
     .rows = account_undelete_rows,
     .fields = account_undelete_fields,
     .forms = FORMS_ALL,

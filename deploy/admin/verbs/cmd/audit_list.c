@@ -2,6 +2,7 @@
 
 #include "deploy/admin/verbs/access/access.h"
 #include "deploy/admin/verbs/context/page.h"
+#include "deploy/admin/verbs/context/search.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/directory/tenant.h"
 #include "deploy/admin/verbs/journal/journal.h"
@@ -16,6 +17,7 @@
 #define CURSOR_BYTES 34
 #define PAGE_CALLS_MAX 20 /* a page of a search ends after these, also if it is short */
 #define STATE_BYTES_MAX (16 * 1024)
+#define SEARCHED_BYTES_MAX (4 * 1024 * 1024)
 #define HIDDEN "(hidden)"
 #define PROVIDER_LOGIN "provider"
 
@@ -28,7 +30,7 @@ static const struct verb_param audit_list_params[] = {
      "List only changes that were made by using an invitation link, a password reset link, or a link that confirms a "
      "recovery address."},
     {"search", PARAM_TEXT, PARAM_OPTION | PARAM_UNSCOPED,
-     "List only changes whose author, command, subject or state contains this text.", .label = "TEXT"},
+     "List only changes that have each of these words in their author, command, subject or state.", .label = "TEXT"},
     VERB_PAGE_PARAMS,
     {NULL},
 };
@@ -243,23 +245,24 @@ static bool line_is_by_link(const Pb__AuditLine *line)
     return strcmp(line->audit->verb, "recovery password") == 0 || strcmp(line->audit->verb, "recovery confirm") == 0;
 }
 
-static bool line_has_text(const Pb__AuditLine *line, const char *text)
+/* `other_login` is searched in addition to the line's texts. */
+static enum err line_matches(const struct verb_search *words, const Pb__AuditLine *line, const char *other_login,
+                             bool *out)
 {
     const Pb__AuditChange *change = line->change;
-    const char *const parts[] = {line->audit->login, line->audit->verb, change->subject, change->before, change->after};
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-        if (strcasestr(parts[i], text) != NULL) {
-            return true;
-        }
+    SCOPED_BUF(text, SEARCHED_BYTES_MAX);
+    if (!verb_search_is_empty(words)) {
+        TRY(buf_printf(&text, "%s %s %s %s %s %s", other_login, line->audit->login, line->audit->verb, change->subject,
+                       change->before, change->after));
     }
-    return false;
+    return verb_search_matches(words, buf_slice(&text), out);
 }
 
 /* Also hides what a customer does not see. The search is repeated after that, so that it reveals no hidden name. Hiding
- * asks the directory, so lines that cannot match are spared it. */
-static enum err line_select(struct verb *v, Pb__AuditLine *line, bool *out_listed)
+ * asks the directory, so it is skipped for lines that cannot match. */
+static enum err line_select(struct verb *v, const struct verb_search *words, Pb__AuditLine *line, bool *out_listed)
 {
-    const char *search = verb_text_or(v, "search", "");
+    bool may_match;
     if (line->audit == NULL || line->change == NULL || line->change->scope == NULL ||
         line->request.len != sizeof(struct u128)) {
         return ERR_HERE(ERR_CORRUPT);
@@ -267,7 +270,7 @@ static enum err line_select(struct verb *v, Pb__AuditLine *line, bool *out_liste
     /* The subject of such a line is the target of a provider's journal. */
     const bool is_secret =
         verb_is_scoped(v) && !line->audit->by_customer && strcmp(line->change->after, VERB_JOURNAL_MARK_WORDS) == 0;
-    const bool may_match = line_has_text(line, search) || strcasestr(PROVIDER_LOGIN, search) != NULL;
+    TRY(line_matches(words, line, PROVIDER_LOGIN, &may_match));
     if (is_secret || !may_match || (verb_given(v, "by_link") && !line_is_by_link(line))) {
         *out_listed = false;
         return OK;
@@ -275,16 +278,17 @@ static enum err line_select(struct verb *v, Pb__AuditLine *line, bool *out_liste
     if (verb_is_scoped(v)) {
         TRY(line_hide(v, line));
     }
-    *out_listed = line_has_text(line, search);
-    return OK;
+    return line_matches(words, line, "", out_listed);
 }
 
 /* Replaces the lines that are not to be listed by NULL. */
 static enum err page_filter(struct verb *v, const Pb__ReadAuditResult *page)
 {
+    struct verb_search words;
+    TRY(verb_search_take(v, &v->arena, &words));
     for (size_t i = 0; i < page->n_lines; i++) {
         bool listed;
-        TRY(line_select(v, page->lines[i], &listed));
+        TRY(line_select(v, &words, page->lines[i], &listed));
         if (!listed) {
             page->lines[i] = NULL;
         }

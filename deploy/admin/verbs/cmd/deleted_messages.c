@@ -2,17 +2,14 @@
 #include "deploy/admin/verbs/access/audit.h"
 #include "deploy/admin/verbs/accounts/kept.h"
 #include "deploy/admin/verbs/context/page.h"
+#include "deploy/admin/verbs/context/search.h"
 #include "deploy/admin/verbs/directory/names.h"
 #include "deploy/admin/verbs/tokens/bearer.h"
 #include "proto/base/minmax.h"
-#include "proto/base/piece.h"
 #include "proto/base/scope.h"
 #include "proto/message/message.h"
-#include "proto/message/normal.h"
-#include "proto/message/utf8.h"
 
 #define DELETED_READS_MAX 100 /* The number of storage's pages that one page of the result may take. */
-#define DELETED_SEARCH_BYTES_MAX 1000
 #define DELETED_SCRATCH_BYTES (4 * 1024 * 1024)
 
 static const struct verb_param deleted_messages_params[] = {
@@ -40,7 +37,7 @@ static const struct verb_cell deleted_messages_rows[] = {
 
 struct deleted_page {
     struct arena arena;
-    struct slice words; /* The search, with its case folded. */
+    struct verb_search words;
     size_t left;
     bool has_next;
     struct verb_kept_key next;
@@ -51,38 +48,15 @@ static void deleted_page_fini(struct deleted_page *p)
     arena_fini(&p->arena);
 }
 
-static enum err deleted_words_take(struct verb *v, struct deleted_page *p)
+static enum err deleted_message_matches(const struct verb_search *words, const struct verb_kept *kept, bool *out)
 {
-    const struct slice given = slice_trim(slice_str(verb_text(v, "search")));
-    enum utf8_stop stop;
-    if (given.n > DELETED_SEARCH_BYTES_MAX || utf8_valid_bytes(given, &stop) < given.n) {
-        return verb_refuse(
-            v, "search",
-            CODED("deleted.bad_search", "the words to search for must be valid UTF-8 of at most 1000 bytes"));
-    }
-    if (given.n == 0) {
-        return OK;
-    }
-    return normal_casefold(&p->arena, given, &p->words);
-}
-
-static enum err deleted_message_matches(struct slice words, const struct verb_kept *kept, bool *out)
-{
-    struct slice folded = {.n = 0};
-    SCOPED_ARENA(scratch, DELETED_SCRATCH_BYTES);
     SCOPED_BUF(text, DELETED_SCRATCH_BYTES);
-    if (words.n > 0) {
+    if (!verb_search_is_empty(words)) {
         TRY(msg_header_decode(kept->from, &text));
         TRY(buf_append_str(&text, " "));
         TRY(msg_header_decode(kept->subject, &text));
-        TRY(normal_casefold(&scratch, buf_slice(&text), &folded));
     }
-    *out = true;
-    while (words.n > 0 && *out) {
-        const struct slice word = piece_cut(&words, ' ');
-        *out = memmem(folded.p, folded.n, word.p, word.n) != NULL;
-    }
-    return OK;
+    return verb_search_matches(words, buf_slice(&text), out);
 }
 
 static enum err deleted_message_give(struct verb *v, const struct verb_kept *kept, void *user)
@@ -91,7 +65,7 @@ static enum err deleted_message_give(struct verb *v, const struct verb_kept *kep
     struct deleted_page *p = user;
     bool matches = false;
     if (p->left > 0) {
-        TRY(deleted_message_matches(p->words, kept, &matches));
+        TRY(deleted_message_matches(&p->words, kept, &matches));
     } else if (!p->has_next) {
         p->has_next = true;
         p->next = kept->key;
@@ -155,7 +129,7 @@ static enum err deleted_messages_run(struct verb *v)
         return verb_refuse(v, "after",
                            CODED("audit.bad_cursor", "the cursor given in --after is not valid for this list"));
     }
-    TRY(deleted_words_take(v, &page));
+    TRY(verb_search_take(v, &page.arena, &page.words));
     TRY(verb_kept_open(v, &walk));
     walk.request.backwards = verb_given(v, "newest_first");
     if (walk.request.backwards) {
