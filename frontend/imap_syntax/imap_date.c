@@ -94,20 +94,21 @@ static bool parse_zone_offset(struct imap_cursor *c, int64_t *out_s)
     return true;
 }
 
-/* A zone's name means what it means in a Date field: an unknown one is UTC (RFC 5322, 4.3). A comment may follow. */
-static bool parse_zone(struct imap_cursor *c, struct slice date_time, int64_t *out_s)
+/* Converts the local time to UTC. Words after the time mean what they mean in a Date field: "PM" is the afternoon, and
+ * an unknown zone is UTC (RFC 5322, 4.3). A comment may follow. */
+static bool parse_zone(struct imap_cursor *c, struct slice date_time, int64_t *io_s)
 {
     const uint8_t first = ascii_upper(imap_peek(c));
-    int64_t unused_s;
-    int16_t zone_min;
-    if (first >= 'A' && first <= 'Z' && msg_date_parse_zone(date_time, &unused_s, &zone_min) == OK) {
-        *out_s = (int64_t)zone_min * 60;
+    int16_t unused_min;
+    int64_t offset_s = 0;
+    if (first >= 'A' && first <= 'Z' && msg_date_parse_zone(date_time, io_s, &unused_min) == OK) {
         c->p = c->end;
         return true;
     }
-    if (!parse_zone_offset(c, out_s)) {
+    if (!parse_zone_offset(c, &offset_s)) {
         return false;
     }
+    *io_s -= offset_s;
     imap_skip_spaces(c);
     if (imap_peek(c) == '(') {
         c->p = c->end;
@@ -120,16 +121,18 @@ bool imap_parse_date_time(struct imap_cursor *c, int64_t *out_s)
     struct slice rest;
     int64_t days = 0;
     int64_t time_s = 0;
-    int64_t zone_s = 0;
     if (!imap_value_enter(c, &rest)) {
         return false;
     }
     const struct slice text = slice_make(c->p, (size_t)(c->end - c->p));
-    if (!parse_date_text(c, &days) || !imap_parse_sp(c) || !parse_time(c, &time_s) || !imap_parse_sp(c) ||
-        !parse_zone(c, text, &zone_s) || !imap_value_leave(c, rest)) {
+    if (!parse_date_text(c, &days) || !imap_parse_sp(c) || !parse_time(c, &time_s) || !imap_parse_sp(c)) {
         return false;
     }
-    *out_s = days * DAY_S + time_s - zone_s;
+    time_s += days * DAY_S;
+    if (!parse_zone(c, text, &time_s) || !imap_value_leave(c, rest)) {
+        return false;
+    }
+    *out_s = time_s;
     return true;
 }
 

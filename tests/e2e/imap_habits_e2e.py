@@ -195,6 +195,26 @@ class Races(Habits):
         self.assertEqual(b.must("UID FETCH 3:* UID"), [b"* 3 EXISTS", b"* 3 FETCH (UID 3)", rb"* 1 FETCH (UID 1 FLAGS (\Draft))"])
         self.assertEqual(b.must("NOOP"), [])
 
+    def test_a_new_message_that_is_flagged_during_its_download_is_reported(self):
+        b = self.filled(1)
+        a = self.wire_imap(self.user, "INBOX")
+        a.must(r"STORE 1 +FLAGS (\Draft)")
+        a.append("INBOX", b"Subject: new\r\n\r\n" + (b"x" * 98 + b"\r\n") * 2000)
+        b.send(b"x UID FETCH 2:* (FLAGS%s)\r\n" % (b" BODY.PEEK[]" * 100))  # more than the sockets hold
+        self.assertEqual(b.line(), b"* 2 EXISTS")
+        a.must(r"STORE 2 +FLAGS (\Flagged)")
+        told = b.finish(b"x")[2] + b.must("NOOP")
+        self.assertIn(rb"\Flagged", [r[:60] for r in told if r.startswith(b"* 2 FETCH")][-1])
+
+    def test_a_search_refuses_a_set_with_a_space(self):
+        c = self.filled(3)
+        self.assertEqual([c.ask("SEARCH " + keys)[0] for keys in ("NOT UID 1, 2", "1, *", "UID 1, UNSEEN")], ["BAD", "BAD", "OK"])
+
+    def test_a_time_in_the_afternoon_keeps_its_hour(self):
+        c = self.filled(0)
+        self.append(c, before='"18-Mar-2015 01:25:52 PM +0100" ')
+        self.assertEqual(c.must("FETCH 1 INTERNALDATE"), [b'* 1 FETCH (INTERNALDATE "18-Mar-2015 12:25:52 +0000")'])
+
     def test_status_items_have_a_fixed_order(self):
         self.assertEqual(self.filled(2).must("STATUS INBOX (UNSEEN UIDNEXT MESSAGES UNSEEN)"), [b'* STATUS "INBOX" (MESSAGES 2 UIDNEXT 3 UNSEEN 2)'])
 

@@ -92,7 +92,7 @@ static enum err fetch_announce(struct imap_session *s, struct imap_command *cmd,
     return imap_ok(cmd, "EXPUNGEISSUED", "Some of the messages no longer exist");
 }
 
-static enum err fetch_run(struct imap_session *s, struct imap_command *cmd)
+static enum err fetch_answer(struct imap_session *s, struct imap_command *cmd, struct uidset *io_changed)
 {
     const struct imap_fetch *f = cmd->args;
     cmd->about = IMAP_ABOUT_MESSAGE;
@@ -104,7 +104,7 @@ static enum err fetch_run(struct imap_session *s, struct imap_command *cmd)
         TRY(imap_resync_vanished(s, &f->set, f->changed_since));
     }
     if (reaches_past(s->view, f, cmd->uid)) {
-        TRY(imap_sync_new_messages(s));
+        TRY(imap_sync_new_messages(s, io_changed));
     }
     if (s->ended) {
         return OK;
@@ -117,6 +117,15 @@ static enum err fetch_run(struct imap_session *s, struct imap_command *cmd)
     run.lists_expunged = !cmd->uid; /* UID FETCH reports the expunges themselves */
     TRY(imap_fetch_messages(&run, f, &uids, &missing));
     return fetch_announce(s, cmd, &run, missing);
+}
+
+static enum err fetch_run(struct imap_session *s, struct imap_command *cmd)
+{
+    const uint64_t since = s->view->modseq;
+    SCOPED_UIDSET(changed);
+    const enum err e = fetch_answer(s, cmd, &changed);
+    imap_resync_deferred(s, &changed, since);
+    return e;
 }
 
 IMAP_CMD(fetch) = {

@@ -158,10 +158,23 @@ static bool add_ref(struct imap_cursor *c, struct imap_search *s, struct imap_se
     return s->refs != NULL || imap_parse_nomem(c);
 }
 
+/* "NOT UID 1, 2" would be read as two keys, and would find a message that the client wants to exclude. */
+static bool parse_key_set(struct imap_cursor *c, struct imap_set *out)
+{
+    if (!imap_parse_set(c, out)) {
+        return false;
+    }
+    struct imap_cursor ahead = *c;
+    if (c->p[-1] == ',' && imap_take_sp(&ahead) && (imap_is_digit(imap_peek(&ahead)) || imap_peek(&ahead) == '*')) {
+        return imap_parse_fail(c, "A sequence set must not contain spaces");
+    }
+    return true;
+}
+
 static bool add_set(struct imap_cursor *c, struct imap_search *s, Pb__SearchKey *key, enum imap_search_kind kind)
 {
     struct imap_search_ref ref = {.key = key, .kind = kind};
-    if (kind != IMAP_SEARCH_RECENT && !imap_parse_set(c, &ref.set)) {
+    if (kind != IMAP_SEARCH_RECENT && !parse_key_set(c, &ref.set)) {
         return false;
     }
     s->needs_view = true;

@@ -101,6 +101,17 @@ enum err imap_resync_flags(struct imap_session *s)
     return OK;
 }
 
+void imap_resync_deferred(struct imap_session *s, const struct uidset *changed, uint64_t since)
+{
+    if (changed->n == 0 || s->ended || s->out.err != OK) {
+        return;
+    }
+    if (announce_flags(s, changed, since) != OK) {
+        s->view->modseq = since;
+        s->dirty = true;
+    }
+}
+
 static enum err announce_since(struct imap_session *s, const struct imap_select_args *a)
 {
     SCOPED_UIDSET(named);

@@ -146,12 +146,18 @@ static enum err apply_steps(struct imap_view *v, const Pb__ReadSyncResult *r, st
     return imap_view_vanish(v, &gone);
 }
 
-/* "* 5 FETCH (UID 7 FLAGS (\Seen) MODSEQ (12))", unless the message is expunged or the client knows that. */
+/* Returns false if the message is expunged, or if the session has made the change itself. */
+static bool is_news(const struct imap_view *v, uint32_t seq, const struct imap_row *row)
+{
+    return seq != 0 && !uidset_has(&v->gone, row->uid) &&
+           !imap_view_own_has(v, (struct imap_uid){row->uid}, row->modseq);
+}
+
+/* "* 5 FETCH (UID 7 FLAGS (\Seen) MODSEQ (12))" */
 static void announce_change(struct imap_session *s, uint32_t seq, const struct imap_row *row)
 {
     struct imap_out *o = &s->out;
-    struct imap_uid uid = {row->uid};
-    if (seq == 0 || uidset_has(&s->view->gone, row->uid) || imap_view_own_has(s->view, uid, row->modseq)) {
+    if (!is_news(s->view, seq, row)) {
         return;
     }
     if (s->flags_muted) {
@@ -173,8 +179,9 @@ static void announce_change(struct imap_session *s, uint32_t seq, const struct i
     imap_out_str(o, ")\r\n");
 }
 
-/* Flags that other sessions changed, in UID order. */
-static enum err announce_changes(struct imap_session *s, const Pb__ReadSyncResult *r)
+/* Reports the flags that other sessions changed, in UID order. With `io_deferred`, it only adds their UIDs to that set.
+ */
+static enum err announce_changes(struct imap_session *s, const Pb__ReadSyncResult *r, struct uidset *io_deferred)
 {
     SCOPED_UIDSET(set);
     TRY(imap_get_uids(&r->changed_uids, &set));
@@ -191,7 +198,12 @@ static enum err announce_changes(struct imap_session *s, const Pb__ReadSyncResul
         row.flags = get_le64(r->changed_flags.data + 8 * i);
         row.modseq = get_le64(r->changed_modseqs.data + 8 * i);
         TRY(imap_overflow_next(&overflow, row.flags, &row.overflow));
-        announce_change(s, imap_view_walk(s->view, &walk, (struct imap_uid){row.uid}).v, &row);
+        const uint32_t seq = imap_view_walk(s->view, &walk, (struct imap_uid){row.uid}).v;
+        if (io_deferred == NULL || s->flags_muted) {
+            announce_change(s, seq, &row);
+        } else if (is_news(s->view, seq, &row)) {
+            TRY(uidset_add(io_deferred, row.uid));
+        }
     }
     return OK;
 }
@@ -199,9 +211,8 @@ static enum err announce_changes(struct imap_session *s, const Pb__ReadSyncResul
 /* The options and the progress of one sync. */
 struct sync_pass {
     bool expunge;
-    bool may_defer_flags;
-    bool deferred; /* flags have changed, and the view's MODSEQ has stayed before the change */
-    bool more;     /* the answer was a part, and the next one has to be asked for */
+    struct uidset *deferred; /* collects the messages with changed flags; NULL: they are reported at once */
+    bool more;               /* the answer was a part, and the next one has to be asked for */
 };
 
 /* First the message numbers, then the responses that use them. */
@@ -229,12 +240,8 @@ static enum err sync_apply(struct imap_session *s, const Pb__ReadSyncResult *r, 
     TRY(imap_claim_recent(s, v, r->info));
     TRY(imap_view_mark_recent(v, &fresh));
     imap_announce_exists(s);
+    TRY(announce_changes(s, r, pass->deferred));
     v->uidnext = r->info->uidnext;
-    pass->deferred = pass->may_defer_flags && !r->more && r->changed_flags.len > 0;
-    if (pass->deferred) { /* the next sync gets these changes again, and the view can take its UIDs twice */
-        return OK;
-    }
-    TRY(announce_changes(s, r));
     v->modseq = u64_max(r->modseq, v->modseq);
     return OK;
 }
@@ -328,7 +335,7 @@ static enum err sync_run(struct imap_session *s, struct sync_pass pass)
         TRY(round_trip(s, &pass));
     }
     s->watch_seen = seen;
-    s->dirty = pass.deferred;
+    s->dirty = false;
     s->view->ahead = false;
     imap_view_own_prune(s->view, s->view->modseq);
     return OK;
@@ -339,9 +346,9 @@ enum err imap_sync(struct imap_session *s, bool expunge)
     return sync_run(s, (struct sync_pass){.expunge = expunge});
 }
 
-enum err imap_sync_new_messages(struct imap_session *s)
+enum err imap_sync_new_messages(struct imap_session *s, struct uidset *io_changed)
 {
-    return sync_run(s, (struct sync_pass){.may_defer_flags = true});
+    return sync_run(s, (struct sync_pass){.deferred = io_changed});
 }
 
 /* The account's change of this MODSEQ, when the view has all before it. False: it has to be read. */

@@ -11,9 +11,9 @@
  * they wait in the view), EXISTS, RECENT, FETCH FLAGS. When the mailbox is gone it says BYE and the session ends (still
  * OK), unless the session's own command did it. */
 MUST_CHECK enum err imap_sync(struct imap_session *s, bool expunge);
-/* The same without expunges, for a FETCH. Changes of flags are left to the sync before the tagged reply, because some
- * programs take the first FETCH response for the answer to their command. */
-MUST_CHECK enum err imap_sync_new_messages(struct imap_session *s);
+/* The same without expunges and flags, because some programs take the first FETCH response for the answer to their
+ * command. Adds the messages with changed flags to the set, which the caller must pass to imap_resync_deferred. */
+MUST_CHECK enum err imap_sync_new_messages(struct imap_session *s, struct uidset *io_changed);
 
 /* Brings the view as far as the hints have come, without asking storage: it steps over this session's own changes and
  * those of other mailboxes, and reports the flags that hints carry. False: the rest needs imap_sync. */
