@@ -2,6 +2,7 @@
 """The return addresses of forwards (SRS): their form, and the mail that comes to them."""
 # Covers: frontend/sign frontend/smtp/**
 
+import base64
 import email
 import email.policy
 import time
@@ -32,6 +33,8 @@ LATE_BOUNCES = [
     (report("Action: delivered\r\nStatus: 2.0.0"), "delivered", "2.0.0"),
     (report("Disposition: automatic-action/MDN-sent-automatically; deleted", "disposition-notification"), "failed", "5.7.1"),
     ("From: MAILER-DAEMON@private.test\r\n\r\n<secret@private.test>:\r\nHost 5.6.7.8 has no such mailbox (#5.1.1)\r\n\r\n", "failed", "5.1.1"),
+    ("From: MAILER-DAEMON@private.test\r\nSubject: Warning: still trying\r\n\r\nsecret@private.test: 451 4.3.0 later\r\n\r\n", "delayed", "4.3.0"),
+    ("From: MAILER-DAEMON@private.test\r\nSubject: Returned: Warning\r\n\r\nsecret@private.test: 552 5.2.2 full\r\n\r\n", "failed", "5.2.2"),
 ]
 
 
@@ -146,6 +149,25 @@ class ReturnAddresses(SendingCase):
         local = self.new_user("late")
         self.bounce_late(self.forward(local), LATE_BOUNCES[0][0])
         self.check_late(self.stored(local, 1)[0].as_bytes(), (f"f{self.forwards}@example.test", "failed", "5.2.2"))
+
+    def test_the_text_of_a_returned_message_is_not_taken_for_the_report(self) -> None:
+        for n, text in enumerate((b"Action: delivered", b"Disposition: closed", b"Content-Type: message/rfc822\r\n\r\nSubject: another")):
+            forwarded = self.forward(f"quotes{n}@outside.test")
+            self.send("", [forwarded.sender], LATE_BOUNCES[4][0].encode() + forwarded.data + b"\r\n" + text + b"\r\n")
+            self.check_late(self.left_for(f"quotes{n}@outside.test").data, (f"f{self.forwards}@example.test", "failed", "5.1.1"))
+
+    def test_a_late_bounce_may_encode_the_returned_header_or_omit_it(self) -> None:
+        forwarded = self.forward("encoded@outside.test")
+        text = LATE_BOUNCES[0][0].replace("message/rfc822", "text/rfc822-headers\r\nContent-Transfer-Encoding: base64")
+        self.send("", [forwarded.sender], text.encode() + base64.encodebytes(forwarded.data).replace(b"\n", b"\r\n") + b"--b--\r\n")
+        self.check_late(self.left_for("encoded@outside.test").data, (f"f{self.forwards}@example.test", "failed", "5.2.2"))
+        self.send("", [self.forward("omitted@outside.test").sender], b"From: postmaster@private.test\r\n\r\nsecret@private.test is unknown\r\n")
+        self.assertNotRegex(self.left_for("omitted@outside.test").data, rb"secret|private\.test")
+
+    def test_a_target_has_no_display_name(self) -> None:
+        for target in ("Ann<ann@far.test>", "<team:ann@far.test>", "<ann@far.test>,"):
+            self.assertEqual(self.server.ctl("alias", "add", "named@example.test", target, check=False).returncode, 1, target)
+        self.server.ctl("alias", "add", "named@example.test", "<ann@far.test>")
 
     def test_a_late_bounce_of_a_redirect_does_not_name_the_scripts_owner(self) -> None:
         self.server.ctl("alias", "add", "front@example.test", self.scripted("secret-owner", 'redirect "redirected@far.test";'))

@@ -4,7 +4,6 @@
 #include "proto/base/minmax.h"
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"
-#include "proto/message/message.h"
 
 /* The gravest comes first. */
 static const struct {
@@ -85,11 +84,11 @@ static void status_keep(struct slice text, struct dsn_foreign *io)
 }
 
 /* A bounce in plain text quotes the server's reply, as in "550 5.1.1 unknown". A part of an IP address is no code. */
-static void status_find_quoted(struct slice text, struct dsn_foreign *io)
+static void status_find_quoted(struct slice text, char first_digit, struct dsn_foreign *io)
 {
     for (size_t at = 1; at < text.n && io->status[0] == '\0'; at++) {
         const size_t end = at + status_code_bytes(slice_sub(text, at, text.n));
-        if (strchr(" -#", text.p[at - 1]) != NULL && text.p[at] == '5' && end < text.n && text.p[end] != '.') {
+        if (strchr(" -#", text.p[at - 1]) != NULL && text.p[at] == first_digit && end < text.n && text.p[end] != '.') {
             status_keep(slice_sub(text, at, end), io);
         }
     }
@@ -133,11 +132,52 @@ static bool begins_returned_part(struct slice paragraph)
            slice_ieq_str(type, "message/global") || slice_ieq_str(type, "message/global-headers");
 }
 
+static enum msg_encoding part_encoding(struct slice header)
+{
+    const struct slice name = paragraph_value(header, "Content-Transfer-Encoding");
+    if (slice_ieq_str(name, "base64")) {
+        return MSG_ENC_BASE64;
+    }
+    if (slice_ieq_str(name, "quoted-printable")) {
+        return MSG_ENC_QP;
+    }
+    return MSG_ENC_8BIT;
+}
+
+/* Only the beginning of the subject counts, because the rest may quote the subject of the bounced message. */
+static bool is_plain_warning(struct slice header)
+{
+    static const char *const subjects[] = {"Warning", "Delayed", "Delivery delayed",
+                                           "Delivery Status Notification (Delay"};
+    const struct slice subject = paragraph_value(header, "Subject");
+    for (size_t i = 0; i < sizeof(subjects) / sizeof(subjects[0]); i++) {
+        if (slice_istarts_with(subject, subjects[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A daemon's message that names no recipient reports no failed delivery. */
 static bool is_plain_bounce(struct slice header, struct slice body)
 {
+    const struct slice from = paragraph_value(header, "From");
     return paragraph_value(header, "X-Failed-Recipients").n > 0 ||
-           (has_word(paragraph_value(header, "From"), "MAILER-DAEMON") && has_word(body, "@"));
+           ((has_word(from, "MAILER-DAEMON") || has_word(from, "postmaster@")) && has_word(body, "@"));
+}
+
+static void plain_result_find(struct slice header, struct slice explanation, struct dsn_foreign *io)
+{
+    if (io->returned.n > 0) {
+        explanation.n = (size_t)(io->returned.p - explanation.p);
+    }
+    if (is_plain_warning(header)) {
+        io->action = PB__QUEUE_ACTION__ACTION_DELAYED;
+        status_find_quoted(explanation, '4', io);
+    } else {
+        io->action = PB__QUEUE_ACTION__ACTION_FAILED;
+        status_find_quoted(explanation, '5', io);
+    }
 }
 
 /* The text is read in paragraphs and not as MIME, because many bounces have no parts or faulty ones. */
@@ -146,26 +186,25 @@ bool dsn_foreign_read(struct slice text, struct dsn_foreign *out)
     struct foreign_reader r = {.found = {.envid = slice_str(""), .returned = slice_str("")},
                                .gravest = N_FOREIGN_ACTIONS};
     const struct slice header = paragraph_cut(&text);
-    struct slice explanation = text;
-    while (text.n > 0) {
+    const struct slice explanation = text;
+    /* The returned header is followed by the sender's own text. But a part may also quote it before the report. */
+    const bool has_parts = slice_istarts_with(paragraph_value(header, "Content-Type"), "multipart/");
+    while (text.n > 0 && (has_parts || r.found.returned.n == 0)) {
         const struct slice paragraph = paragraph_cut(&text);
         if (begins_returned_part(paragraph)) {
             r.found.returned = paragraph_cut(&text);
+            r.found.encoding = part_encoding(paragraph);
             break;
         }
         paragraph_read(paragraph, &r);
     }
-    if (r.gravest == N_FOREIGN_ACTIONS) {
-        if (r.is_other || (r.found.returned.n == 0 && !is_plain_bounce(header, explanation))) {
-            return false;
-        }
-        if (r.found.returned.n > 0) {
-            explanation.n = (size_t)(r.found.returned.p - explanation.p);
-        }
-        r.gravest = 0;
-        status_find_quoted(explanation, &r.found);
+    if (r.gravest < N_FOREIGN_ACTIONS) {
+        r.found.action = foreign_actions[r.gravest].action;
+    } else if (!r.is_other && (r.found.returned.n > 0 || is_plain_bounce(header, explanation))) {
+        plain_result_find(header, explanation, &r.found);
+    } else {
+        return false;
     }
-    r.found.action = foreign_actions[r.gravest].action;
     *out = r.found;
     return true;
 }

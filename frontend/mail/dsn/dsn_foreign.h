@@ -3,6 +3,7 @@
 #pragma once
 
 #include "proto/base/slice.h"
+#include "proto/message/message.h"
 #include "proto/schema/queue.pb-c.h"
 
 #define DSN_FOREIGN_ADDRESSES_MAX 16
@@ -12,7 +13,8 @@ struct dsn_foreign {
     Pb__QueueAction action; /* The gravest action of all recipients. */
     char status[12];        /* The status code that goes with it. Empty if the bounce has none. */
     struct slice envid;
-    struct slice returned; /* The header of the bounced message. It may be empty. */
+    struct slice returned;      /* The header of the bounced message. It may be empty. */
+    enum msg_encoding encoding; /* The transfer encoding of `returned`. */
 };
 
 /* `text` is the beginning of a message. Returns false if that is no bounce. */

@@ -27,6 +27,18 @@ static enum err bounce_read(const struct spooled_message *bounce, struct buf *ou
     return OK;
 }
 
+static enum err returned_decode(const struct dsn_foreign *foreign, struct buf *out)
+{
+    struct msg_decoder *decoder;
+    TRY(msg_decoder_new(foreign->encoding, NULL, &decoder));
+    enum err e = msg_decoder_feed(decoder, foreign->returned, out);
+    if (e == OK) {
+        e = msg_decoder_finish(decoder, out);
+    }
+    msg_decoder_free(decoder);
+    return e;
+}
+
 /* The SRS address has no room for the address that the sender gave. That is the earliest address of ours in the
  * returned header, since every later one may be a target. */
 static enum err given_address_find(const struct dsn_returned *r, struct slice returned, struct arena *arena, char **out)
@@ -128,12 +140,15 @@ static enum err replacement_write(const struct dsn_returned *r, struct dsn_forei
 enum err dsn_returned_write(const struct dsn_returned *r, const struct spooled_message *bounce, struct buf *out)
 {
     SCOPED_BUF(text, BOUNCE_BYTES_MAX);
+    SCOPED_BUF(header, 2 * BOUNCE_BYTES_MAX);
     SCOPED_BUF(dsn, BOUNCE_BYTES_MAX);
     struct dsn_foreign foreign;
     TRY(bounce_read(bounce, &text));
     if (!dsn_foreign_read(buf_slice(&text), &foreign)) {
         return OK;
     }
+    TRY(returned_decode(&foreign, &header));
+    foreign.returned = buf_slice(&header);
     TRY(replacement_write(r, &foreign, &dsn));
     const struct slice all = buf_slice(&dsn);
     return buf_append_slice(out, slice_sub(all, slice_find(all, '\n') + 1, all.n));

@@ -79,13 +79,16 @@ static enum err find_owner(struct verb *v, struct change *ch)
 static const struct phrase *target_problem(const char *target, const Pb__ReadResolveResult *r)
 {
     struct smtp_path path;
+    const char *bracket = strrchr(target, '<');
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__LOCAL) {
         return NULL;
     }
     if (r->kind == PB__READ_RESOLVE_RESULT__KIND__NO_SUCH_USER) {
         return mail_address_problem(slice_str(target), MAIL_ADDRESS_HOSTED);
     }
-    if (smtp_path_parse_remote(target, &path) == OK) { /* it may stand in angle brackets */
+    /* The target may stand in angle brackets. It may not have the name or comment that SMTP allows. */
+    if ((bracket == NULL || bracket == target) && strpbrk(target, "(:,;") == NULL &&
+        smtp_path_parse_remote(target, &path) == OK) {
         target = path.mailbox;
     }
     return mail_address_problem(slice_str(target), MAIL_ADDRESS_REMOTE);
