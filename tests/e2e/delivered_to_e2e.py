@@ -22,7 +22,7 @@ from sieve_local_e2e import STRANGER, LocalCase
 TEXT = b"From: stranger@far.test\r\nTo: customers@far.test\r\nSubject: offer\r\n\r\nHello.\r\n"
 MAIL = [TEXT, letter(2, 40_000), letter(3, 300_000, 50_000), b"Content-Type: message/rfc822\r\n\r\n" + letter(4, 40_000),
         b"".join(b"Cc: reader%d@far.test\r\n" % n for n in range(2000)) + TEXT]  # The last header does not fit into a record.
-ITEMS = ["RFC822.SIZE ENVELOPE BODYSTRUCTURE PREVIEW", "BODY[]", "BODY[HEADER]", "BODY[TEXT]", "BODY[1]", "BODY[2]", "BODY[2.MIME]", "BODY[3]",
+ITEMS = ["RFC822.SIZE ENVELOPE BODYSTRUCTURE", "PREVIEW", "BODY[]", "BODY[HEADER]", "BODY[TEXT]", "BODY[1]", "BODY[2]", "BODY[2.MIME]", "BODY[3]",
          "BODY[1.HEADER]", "BINARY[]", "BINARY[2]", "BINARY.SIZE[]", "BODY[HEADER.FIELDS (Delivered-To Return-Path X-Original-To From)]",
          "BODY[HEADER.FIELDS (Delivered-To Received)]", "BODY[HEADER.FIELDS.NOT (Delivered-To)]", "BODY[2]<100.70000>",
          "BODY[HEADER.FIELDS (From)]", "BODY[HEADER.FIELDS (delivered-to)]", "BODY[HEADER.FIELDS (To)] BODY[HEADER.FIELDS (x-original-to)]",
@@ -135,7 +135,7 @@ class Addresses(LocalCase):
                                     (d4, self.alias("front", "between+secret@example.test"), d4)):
             with self.subTest(to):
                 self.smtp().sendmail(STRANGER, [to], TEXT)
-                self.check(user, to, delivered)
+                self.check(user, to.replace('"', ""), delivered)  # Needless quotes are dropped.
 
     def test_a_script_in_imap_that_edits_the_header_redirects_without_the_fields(self):
         for n, edit in enumerate(("", 'deleteheader "Delivered-To";', 'deleteheader "X-Original-To";')):
