@@ -37,7 +37,7 @@ struct submit {
     bool user_spam; /* The filters of submission have classified it as likely spam. It still bounces if it fails. */
     /* The user who has submitted or stored the message, or the one that a script answers. NULL or "": none has. */
     const char *submitter;
-    bool keeps_sender;    /* of a redirect: submit_redirect_is_logins */
+    bool keeps_sender;    /* The script's owner redirects a message that the owner has sent or stored. */
     bool kept;            /* the user who redirects or forwards it has a copy, or would not miss it */
     uint32_t local_flags; /* of a redirect: QUEUE_FLAG_* that tell local_dmarc.h what to check */
 

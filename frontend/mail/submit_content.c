@@ -235,15 +235,6 @@ enum err submit_content_of_reply(struct submit_content *c, const struct spooled_
 
 /* --- redirects --- */
 
-bool submit_redirect_is_logins(const struct submit_redirect *r, const struct spooled_message *mail)
-{
-    if (r->login[0] == '\0') {
-        return false;
-    }
-    return strcmp(r->login, r->owner) == 0 || slice_eq(r->header, buf_slice(&mail->header)) ||
-           slice_ieq_str(slice_str(mail_address_domain(r->reverse_path)), mail_address_domain(r->owner));
-}
-
 static enum err select_from(struct slice header, struct buf *out)
 {
     const struct slice name = slice_str("From");

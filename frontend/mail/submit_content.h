@@ -68,20 +68,16 @@ MUST_CHECK enum err submit_content_of_reply(struct submit_content *c, const stru
 /* What has happened to a message before a script redirects it. */
 struct submit_redirect {
     const char *id;
-    const char *hostname;     /* For a Message-ID that the message lacks. NULL: it does not leave, and gets none. */
-    const char *owner;        /* of the script */
-    const char *login;        /* of the session that has brought the message; "": none */
-    const char *reverse_path; /* this and the header as they came */
-    struct slice header;
+    const char *hostname; /* For a Message-ID that the message lacks. NULL: it does not leave, and gets none. */
+    const char *owner;    /* of the script */
+    const char *login;    /* of the session that has brought the message; "": none */
+    struct slice header;  /* as it came */
     const struct spooled_message
         *leaving; /* what is signed: the script's message, or its conversion (submit_downgrade.h) */
 };
 /* `signing_domain`, `verdicts` and `results` are set as they were when the message came. mail: as the script has it. */
 MUST_CHECK enum err submit_content_of_redirect(struct submit_content *c, const struct spooled_message *mail,
                                                const struct submit_redirect *r);
-/* Whether the message leaves in the name of the user who has brought it: no user of another domain has changed
- * its header. */
-bool submit_redirect_is_logins(const struct submit_redirect *r, const struct spooled_message *mail);
 
 /* Whether a signature of ours over the one header would hold for the other. Fields that only mark a message, as those
  * of a spam filter, change nothing of what its author has said. */

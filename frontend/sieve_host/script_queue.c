@@ -192,7 +192,6 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
                                              .hostname = submit_rcpts_leave(&v->to) ? m->cfg->hostname : NULL,
                                              .owner = p->host->account->name,
                                              .login = m->login,
-                                             .reverse_path = m->reverse_path,
                                              .header = p->job->message->header,
                                              .leaving = &leaving};
     SCOPED(submit_content_fini) struct submit_content content = {.cfg = NULL};
@@ -205,7 +204,7 @@ enum err script_queue_redirects(struct script_plan *p, struct script_version *v,
     struct submit s = submit_of_plan(p, OUTGOING_REDIRECT, &content);
     s.reverse_path = m->reverse_path;
     s.sender_proven = m->vouched;
-    s.keeps_sender = submit_redirect_is_logins(&redirect, &mail);
+    s.keeps_sender = strcmp(redirect.login, redirect.owner) == 0;
     s.kept = kept;
     s.junk = p->recipient->junk > PB__JUNK_CAUSE__JUNK_DMARC; /* A contact form's message must not fail unnoticed. */
     s.unproven_authors = v->unproven_authors;

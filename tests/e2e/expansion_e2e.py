@@ -69,7 +69,9 @@ class Delivery(ListCase):
         self.send("signed", self.alias("signed", member, "gone@far.test", *far("signed", LARGE)), sender=writer)
         self.drain()
         copies = [self.left_for(to) for to in ("signed0@far.test", "signed-redirect@far.test")]
-        self.assertEqual([(m.sender, bool(keys)) for m, keys in zip(copies, verify([m.data for m in copies], self.keys))], [(writer, True)] * 2)
+        self.assertEqual([bool(keys) for keys in verify([m.data for m in copies], self.keys)], [True] * 2)
+        for copy in copies:
+            self.assertRegex(copy.sender, f"^SRS0=.*={writer}$")
         bounce = self.stored(writer, 1)[0].as_string()
         self.assertIn(f"Final-Recipient: rfc822; {self.address('signed')}", bounce)
         self.assertNotIn("gone@far.test", bounce)

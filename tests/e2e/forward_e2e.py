@@ -123,7 +123,7 @@ class Forwards(SendingCase):
         user, pair = self.new_user("busy"), self.alias("pair", "one@far.test", "two@far.test")
         self.submission(user).sendmail(user, [pair], make_message(user))
         got = self.left_for("one@far.test")
-        self.assertEqual(got.sender, user)
+        self.assertRegex(got.sender, r"^SRS0=.*=example.test=busy@example.test$")
         self.assertTrue(got.data.startswith(b"Delivered-To: pair@example.test\r\nDKIM-Signature:"))
         self.assertRegex(transact(self.submission(user), "", [pair], make_message(user)), "^250 .* but held: ")
 

@@ -288,12 +288,13 @@ class Sending(SieveCase):
         self.smtp().sendmail(STRANGER, [user], left.data)
         self.assertEqual((self.where(user), len(self.left(target))), ({"INBOX": 2}, 1))
 
-    def test_a_colleagues_mail_is_redirected_with_its_sender_a_signature_and_the_edited_header(self):
+    def test_a_colleagues_mail_is_redirected_with_srs_a_signature_and_the_edited_header(self):
         target, colleague = fresh(), self.new_user(fresh(DOMAIN))
         user = self.ruled(f'require "editheader"; addheader "X-Note" "seen"; redirect "{target}";')
         self.submission(colleague).sendmail(colleague, [user, colleague], note(user, author=colleague, body="Grüße\r\n"))
         left, = self.left(target)
-        self.assertEqual((left.sender, left.data.isascii(), self.where(user)), (colleague, True, {}))
+        self.assertRegex(left.sender, f"^SRS0=.*={colleague}$")
+        self.assertEqual((left.data.isascii(), self.where(user)), (True, {}))
         self.assertIn(b"X-Note: seen\r\n", left.data)
         self.assertTrue(verify([left.data], self.keys)[0])
 
