@@ -150,7 +150,6 @@ class ReturnAddresses(SendingCase):
         self.bounce_late(self.forward(local), LATE_BOUNCES[0][0])
         self.check_late(self.stored(local, 1)[0].as_bytes(), (f"f{self.forwards}@example.test", "failed", "5.2.2"))
 
-<<<<<<< ours
     def test_the_text_of_a_returned_message_is_not_taken_for_the_report(self) -> None:
         for n, text in enumerate((b"Action: delivered", b"Disposition: closed", b"Content-Type: message/rfc822\r\n\r\nSubject: another")):
             forwarded = self.forward(f"quotes{n}@outside.test")
@@ -169,7 +168,7 @@ class ReturnAddresses(SendingCase):
         for target in ("Ann<ann@far.test>", "<team:ann@far.test>", "<ann@far.test>,"):
             self.assertEqual(self.server.ctl("alias", "add", "named@example.test", target, check=False).returncode, 1, target)
         self.server.ctl("alias", "add", "named@example.test", "<ann@far.test>")
-=======
+
     def test_a_late_bounce_hides_the_target_from_a_user_who_has_submitted_the_message(self) -> None:
         writer = self.new_user("writer")
         self.server.ctl("alias", "add", "home@example.test", "at-home@far.test")
@@ -178,7 +177,6 @@ class ReturnAddresses(SendingCase):
         self.assertEqual(self.left_for("direct@elsewhere.test").sender, writer)
         self.bounce_late(self.left_for("at-home@far.test"), LATE_BOUNCES[0][0])
         self.check_late(self.stored(writer, 1)[0].as_bytes(), ("home@example.test", "failed", "5.2.2"))
->>>>>>> theirs
 
     def test_a_late_bounce_of_a_redirect_does_not_name_the_scripts_owner(self) -> None:
         self.server.ctl("alias", "add", "front@example.test", self.scripted("secret-owner", 'redirect "redirected@far.test";'))
