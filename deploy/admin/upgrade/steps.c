@@ -315,15 +315,13 @@ const struct upgrade_step upgrade_steps[] = {
      "If the ids come from an admin panel and never change, add --trust-ids to the scheduled import."},
     {"bounce_targets", false, SITE_DIRECTORY, steps_domains_that_forward,
      "These domains have aliases or forwards to other servers. A bounce will name the address that the sender used, "
-     "and "
-     "omit the target and its server's reply. The same applies to Sieve redirects in any domain.",
+     "and omit the target and its server's reply. The same applies to Sieve redirects in any domain.",
      "Tell your support staff to find the failed target with `pillarbox ctl trace ID`. Check programs that read "
      "bounces."},
     {"original_to", false, SITE_DIRECTORY, steps_catch_alls,
      "X-Original-To will list several addresses if one message reaches one of these catch-alls by several.",
      "In their users' scripts, test the field with `address` or `:contains` instead of `header :is`. Check programs "
-     "that "
-     "read the field."},
+     "that read the field."},
     {"mx_frontends", false, SITE_PROCESSES, mx_frontends_find,
      "These processes serve port 25 and can read all stored mail. The kustomize base will move port 25 to MX "
      "frontends. "
