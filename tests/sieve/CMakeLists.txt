@@ -2,7 +2,8 @@
 if(PB_FUZZ OR PB_SANITIZE STREQUAL "thread")
   return()
 endif()
-add_executable(svtest svtest.cc suite.cc world.cc ${CMAKE_SOURCE_DIR}/frontend/smtp/syntax/smtp_path.c)
+add_executable(svtest svtest.cc suite.cc world.cc ${CMAKE_SOURCE_DIR}/frontend/smtp/syntax/smtp_path.c
+               ${CMAKE_SOURCE_DIR}/frontend/smtp/syntax/smtp_words.c)
 target_link_libraries(svtest PRIVATE pb_sieve pb_flags)
 target_compile_options(svtest PRIVATE -Wall -Wextra)
 add_test(NAME svtest_good COMMAND svtest ${CMAKE_CURRENT_SOURCE_DIR}/good)
