@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#define SUMMARY_REASON_BYTES_MAX 400
+
 static const struct {
     const char *purpose;
     const char *without;
@@ -29,7 +31,7 @@ static void verdict_summarize(const struct zone_record *r, const struct zone_ver
     switch (verdict->status) {
     case ZONE_OK:
         if (why[0] != '\0') {
-            snprintf(out, ZONE_SUMMARY_BYTES, "The record is right, but %s.", why);
+            snprintf(out, ZONE_SUMMARY_BYTES, "The record is right, but %.*s.", SUMMARY_REASON_BYTES_MAX, why);
         } else {
             snprintf(out, ZONE_SUMMARY_BYTES, "The record is right. %s", purpose);
         }
@@ -42,14 +44,14 @@ static void verdict_summarize(const struct zone_record *r, const struct zone_ver
         if (slice_eq_str(phrase_code(phrase_in(&verdict->why)), "dns.absent")) {
             snprintf(out, ZONE_SUMMARY_BYTES, "The record is not published yet. %s", without);
         } else {
-            snprintf(out, ZONE_SUMMARY_BYTES, "Do not publish the record yet: %s.", why);
+            snprintf(out, ZONE_SUMMARY_BYTES, "Do not publish the record yet: %.*s.", SUMMARY_REASON_BYTES_MAX, why);
         }
         break;
     case ZONE_UNKNOWN:
-        snprintf(out, ZONE_SUMMARY_BYTES, "The record could not be checked (%s).", why);
+        snprintf(out, ZONE_SUMMARY_BYTES, "The record could not be checked (%.*s).", SUMMARY_REASON_BYTES_MAX, why);
         break;
     case ZONE_WRONG:
-        snprintf(out, ZONE_SUMMARY_BYTES, "The published record is wrong: %s.", why);
+        snprintf(out, ZONE_SUMMARY_BYTES, "The published record is wrong: %.*s.", SUMMARY_REASON_BYTES_MAX, why);
         break;
     }
 }
