@@ -41,6 +41,7 @@ CONSTANTS = {
     "METADATA entries of a user": ("proto/mail/metadata.h", "METADATA_ACCOUNT_ENTRIES_MAX"),
     "size of a user's METADATA": ("proto/mail/metadata.h", "METADATA_ACCOUNT_BYTES_MAX"),
     "messages in a POP3 session": ("frontend/pop3/pop3_server.c", "messages_max"),
+    "POP3 sessions of one user on a frontend, if each has the most messages": ("frontend/pop3/pop3_drop.h", "POP3_FULL_DROPS_MAX"),
     "size of all scripts of a user": ("proto/mail/script.h", "SCRIPTS_TEXT_BYTES_MAX"),
     "nesting of blocks and tests": ("frontend/sieve/syntax/syntax.h", "SIEVE_NESTING_MAX"),
     "variables of a script": ("frontend/sieve/engine/sieve_variables.h", "SIEVE_VARIABLES_MAX"),

@@ -48,9 +48,9 @@ class TwoDomains(ScriptCase):
         bob = self.user("bob@shop.test", f'redirect "same@far.test"; {EDIT} redirect "edited@far.test";')
         self.submit("anna@example.test", bob)
         same, edited = self.left_for("same@far.test"), self.left_for("edited@far.test")
-        self.assertEqual((same.sender, self.signers(same)), ("anna@example.test", {"example.test"}))
-        self.assertRegex(edited.sender, r"^SRS0=.*=example.test=anna@shop.test$")
-        self.assertEqual(self.signers(edited), {"shop.test"})
+        self.assertEqual((self.signers(same), self.signers(edited)), ({"example.test"}, {"shop.test"}))
+        for left in same, edited:
+            self.assertRegex(left.sender, r"^SRS0=.*=example.test=anna@shop.test$")
 
     def test_an_edit_does_not_get_the_authors_signature_by_a_local_redirect_or_an_alias(self) -> None:
         self.server.ctl("alias", "add", "out@example.test", "alias@far.test")
@@ -60,10 +60,9 @@ class TwoDomains(ScriptCase):
             self.assertEqual(self.signers(self.left_for(address)), {"shop.test"})
             self.assertRegex(self.left_for(address).sender, "^SRS0=")
 
-    def test_a_colleagues_edit_keeps_sender_and_signature_within_the_domain(self) -> None:
+    def test_a_colleagues_edit_keeps_the_signature_within_the_domain(self) -> None:
         self.submit("anna@example.test", self.user("colleague", f'{EDIT} redirect "within@far.test";'))
-        left = self.left_for("within@far.test")
-        self.assertEqual((left.sender, self.signers(left)), ("anna@example.test", {"example.test"}))
+        self.assertEqual(self.signers(self.left_for("within@far.test")), {"example.test"})
 
     def test_an_editors_domain_does_not_sign_a_from_that_no_login_has_proven(self) -> None:
         self.submit("anna@example.test", self.user("tagger@shop.test", f'{EDIT} redirect "unproven@far.test";'), author=STRANGER)

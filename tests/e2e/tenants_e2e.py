@@ -212,7 +212,7 @@ class Orders(Tenants):
             self.operator.patch("/domains/acme.example", {"move": True, "tenant": owner})
             done = self.recipe()
             self.assertNotEqual(done.returncode, 0)
-            self.assertEqual(re.findall(r'"code": ?"(\w+)"', done.stdout), [code])
+            self.assertEqual(re.findall(r'"status": ?\d+, ?"code": ?"(\w+)"', done.stdout), [code])
             self.assertEqual(self.provider.get("/domains/acme.example")["tenant"], owner)
             self.assertTrue(self.enters("imap", ann, PASSWORD))
         self.provider.delete("/tenants/acme?recursive=true")
