@@ -5,6 +5,8 @@
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"
 
+#define DELIMITER_BYTES_MAX 72 /* RFC 2046, 5.1.1 */
+
 /* The gravest comes first. */
 static const struct {
     const char *word;
@@ -180,6 +182,27 @@ static void plain_result_find(struct slice header, struct slice explanation, str
     }
 }
 
+/* Returns the line that begins the first part, or an empty slice if the message has no parts. */
+static struct slice first_delimiter(struct slice header, struct slice body)
+{
+    const bool has_parts = slice_istarts_with(paragraph_value(header, "Content-Type"), "multipart/");
+    while (has_parts && body.n > 0) {
+        const struct slice line = piece_take(&body, '\n');
+        if (slice_istarts_with(line, "--")) {
+            return slice_sub(line, 0, DELIMITER_BYTES_MAX);
+        }
+    }
+    return slice_str("");
+}
+
+static struct slice after_part(struct slice text, struct slice delimiter)
+{
+    if (delimiter.n == 0) {
+        return slice_str("");
+    }
+    return slice_sub(text, word_find(text, delimiter), text.n);
+}
+
 /* The text is read in paragraphs and not as MIME, because many bounces have no parts or faulty ones. */
 bool dsn_foreign_read(struct slice text, struct dsn_foreign *out)
 {
@@ -187,9 +210,9 @@ bool dsn_foreign_read(struct slice text, struct dsn_foreign *out)
                                .gravest = N_FOREIGN_ACTIONS};
     const struct slice header = paragraph_cut(&text);
     const struct slice explanation = text;
-    /* The returned header is followed by the sender's own text. But a part may also quote it before the report. */
-    const bool has_parts = slice_istarts_with(paragraph_value(header, "Content-Type"), "multipart/");
-    while (text.n > 0 && (has_parts || r.found.returned.n == 0)) {
+    const struct slice delimiter = first_delimiter(header, text);
+    while (text.n > 0) {
+        const bool had_returned = r.found.returned.n > 0;
         const struct slice paragraph = paragraph_cut(&text);
         if (begins_returned_part(paragraph)) {
             r.found.returned = paragraph_cut(&text);
@@ -197,6 +220,10 @@ bool dsn_foreign_read(struct slice text, struct dsn_foreign *out)
             break;
         }
         paragraph_read(paragraph, &r);
+        /* The sender's own text follows a quoted header, up to the end of the part. The report may come after that. */
+        if (!had_returned && r.found.returned.n > 0) {
+            text = after_part(text, delimiter);
+        }
     }
     if (r.gravest < N_FOREIGN_ACTIONS) {
         r.found.action = foreign_actions[r.gravest].action;
