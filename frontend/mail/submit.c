@@ -199,10 +199,10 @@ void submit_set_origin(const struct submit *s, Pb__Origin *origin, Pb__OpDeliver
  * header that somebody else has changed. A relayed domain's server knows us, and wants the real sender. A user's own
  * mail is rewritten for the targets of an alias, a forward or another user's redirect, so that a late bounce cannot
  * show them to that user. */
-static bool needs_srs(const struct submit *s, const struct submit_mail *mail, const struct submit_rcpt *first)
+static bool needs_srs(const struct submit *s, const struct submit_mail *mail)
 {
     if (s->kind == OUTGOING_SUBMISSION) {
-        return mail->delivered_to != NULL || first->foreign_alias != NULL;
+        return mail->delivered_to != NULL || mail->behind_alias;
     }
     return (s->kind == OUTGOING_FORWARD && !mail->relayed) || (s->kind == OUTGOING_REDIRECT && !s->keeps_sender);
 }
@@ -229,7 +229,7 @@ static enum err row_set_sender(struct submit *s, const struct submit_mail *mail,
         row->message.reverse_path = row->message.originator;
         return OK;
     }
-    if (!first->local && needs_srs(s, mail, first)) {
+    if (!first->local && needs_srs(s, mail)) {
         TRY(rewrite_sender(s, &row->message));
     }
     return row_set_notices(s, mail, row);

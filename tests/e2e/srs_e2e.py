@@ -171,12 +171,23 @@ class ReturnAddresses(SendingCase):
 
     def test_a_late_bounce_hides_the_target_from_a_user_who_has_submitted_the_message(self) -> None:
         writer = self.new_user("writer")
-        self.server.ctl("alias", "add", "home@example.test", "at-home@far.test")
-        client = self.submission(writer)
-        client.sendmail(writer, ["home@example.test", "direct@elsewhere.test"], make_message(writer))
-        self.assertEqual(self.left_for("direct@elsewhere.test").sender, writer)
-        self.bounce_late(self.left_for("at-home@far.test"), LATE_BOUNCES[0][0])
-        self.check_late(self.stored(writer, 1)[0].as_bytes(), ("home@example.test", "failed", "5.2.2"))
+        homes = [f"home{n}@example.test" for n in range(8)]  # The later ones share a row of the queue.
+        for n, home in enumerate(homes):
+            self.server.ctl("alias", "add", home, f"at-home{n}@far.test")
+        self.submission(writer).sendmail(writer, [*homes, "direct@far.test"], make_message(writer))
+        self.assertEqual(self.left_for("direct@far.test").sender, writer)
+        for n in range(len(homes)):
+            self.assertRegex(self.left_for(f"at-home{n}@far.test").sender, "^SRS0=")
+        self.bounce_late(self.left_for("at-home0@far.test"), LATE_BOUNCES[0][0])
+        self.check_late(self.stored(writer, 1)[0].as_bytes(), (homes[0], "failed", "5.2.2"))
+
+    def test_the_text_of_a_message_that_a_part_quotes_is_not_taken_for_the_report(self) -> None:
+        head = b"From: MAILER-DAEMON@private.test\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nsecret@private.test has failed\r\n\r\n"
+        report = b"--b\r\nContent-Type: message/delivery-status\r\n\r\nAction: failed\r\nStatus: 5.2.2\r\n\r\n"
+        for n, (text, rest, status) in enumerate(((b"Disposition: closed", b"", "5.0.0"), (b"Action: failed\r\nStatus: 5.9.9", report, "5.2.2"))):
+            forwarded = self.forward(f"part{n}@outside.test")
+            self.send("", [forwarded.sender], head + forwarded.data + b"\r\n" + text + b"\r\n\r\n" + rest + b"--b--\r\n")
+            self.check_late(self.left_for(f"part{n}@outside.test").data, (f"f{self.forwards}@example.test", "failed", status))
 
     def test_a_late_bounce_of_a_redirect_does_not_name_the_scripts_owner(self) -> None:
         self.server.ctl("alias", "add", "front@example.test", self.scripted("secret-owner", 'redirect "redirected@far.test";'))

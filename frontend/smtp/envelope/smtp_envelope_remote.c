@@ -40,8 +40,8 @@ enum err smtp_envelope_add_user_mail(struct smtp_envelope *e)
     return mail_add(e, &m);
 }
 
-/* Each mail of a submission repeats the signatures, and mail programs give up on a 452. So later aliases join the
- * user's first mail, without a Delivered-To; a loop through them is found one round later. Their ORCPT records the
+/* Each mail of a submission repeats the signatures, and mail programs give up on a 452. So later aliases share
+ * one mail, without a Delivered-To; a loop through them is found one round later. Their ORCPT records the
  * alias, which works only for an address in ASCII. */
 static bool may_have_own_mail(const struct smtp_envelope *e, const struct smtp_rcpt *r)
 {
@@ -56,7 +56,8 @@ static struct smtp_mail users_mail(const struct smtp_envelope *e, const struct s
 {
     struct smtp_mail m = e->mails[0];
     m.passed_on = t->other_owner;
-    if (t->alias[0] != '\0' && may_have_own_mail(e, r)) {
+    m.behind_alias = t->alias[0] != '\0';
+    if (m.behind_alias && may_have_own_mail(e, r)) {
         m.delivered_to = r->address;
     }
     return m;
@@ -85,6 +86,7 @@ static bool mail_same(const struct smtp_mail *a, const struct smtp_mail *b)
 {
     return a->delivered_to == b->delivered_to && a->account.v == b->account.v && a->commit_shard == b->commit_shard &&
            a->relayed == b->relayed && a->list == b->list && a->passed_on == b->passed_on &&
+           a->behind_alias == b->behind_alias &&
            (a->delivered_to != NULL || a->list || strcmp(a->originator, b->originator) == 0);
 }
 

@@ -225,6 +225,7 @@ static enum err add_mail(struct submit *m, struct smtp_session *s, uint32_t inde
                                .account = from->account,
                                .delivered_to = from->delivered_to,
                                .relayed = from->relayed,
+                               .behind_alias = from->behind_alias,
                                .rcpts = rcpts};
     if (from->shard.v != e->commit_shards[from->commit_shard].shard.v) {
         mail.shard = from->shard;
