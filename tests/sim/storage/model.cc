@@ -411,7 +411,8 @@ Outcome Model::purge(const Entry &e)
     }
     AccountRef kept = find_kept(e, req->account);
     if (kept != nullptr && req->mailbox == 0 && drop.empty()) {
-        kept->purging = std::exchange(kept->warning_queued, false); /* dropping it is a step of its own */
+        /* Older levels drop the queued warning, which takes a step of its own. */
+        kept->purging = e.level < LEVEL_REMOVED_SENDERS && std::exchange(kept->warning_queued, false);
     }
     if (req->account != 0) {
         return Outcome();
