@@ -2,6 +2,7 @@
 
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/alias_mark.h"
+#include "proto/base/assert.h"
 #include "proto/base/clock.h"
 #include "proto/base/minmax.h"
 #include "storage/mailbox/name.h"

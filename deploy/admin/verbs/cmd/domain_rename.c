@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "deploy/admin/verbs/access/audit.h"
+#include "deploy/admin/verbs/accounts/account.h"
 #include "deploy/admin/verbs/aliases/alias_store.h"
+#include "deploy/admin/verbs/directory/alias_mark.h"
 #include "deploy/admin/verbs/directory/limits.h"
 #include "deploy/admin/verbs/directory/list.h"
 #include "deploy/admin/verbs/directory/names.h"
@@ -19,7 +21,6 @@
 #include "deploy/admin/verbs/tenants/revoke.h"
 #include "deploy/admin/verbs/tenants/ties.h"
 #include "deploy/admin/verbs/tokens/moves.h"
-#include "deploy/admin/verbs/directory/alias_mark.h"
 #include "deploy/admin/verbs/transition/transition.h"
 #include "deploy/admin/verbs/users/leaver.h"
 #include "deploy/admin/verbs/users/rename.h"

@@ -19,6 +19,7 @@
 #include "proto/base/minmax.h"
 #include "proto/base/rng.h"
 #include "proto/message/mail_address.h"
+#include "storage/mailbox/key.h"
 #include "storage/mailbox/name.h"
 
 static enum err team_add_folder_check(struct verb *v, const struct verb_param *p, const char *text, uint64_t *out)

@@ -3,6 +3,7 @@
 #include "deploy/admin/verbs/accounts/removed.h"
 #include "deploy/admin/verbs/context/own_arena.h"
 #include "deploy/admin/verbs/directory/alias_mark.h"
+#include "proto/base/assert.h"
 
 /* This mark says that every kept account has been given a mark. No alias has this name or that of a user's mark,
  * because an address has no space. */
