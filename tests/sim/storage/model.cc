@@ -1,6 +1,7 @@
 #include "model.h"
 
 extern "C" {
+#include "proto/cluster/level.h"
 #include "proto/mail/flags.h"
 }
 
