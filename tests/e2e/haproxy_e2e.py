@@ -82,6 +82,7 @@ class Balanced(machine.PageCase):
         cls.second = pillarbox.Process("second", [pillarbox.binary(), "frontend", "--config", "/run/second.yaml"], "/run")
         cls.addClassCleanup(cls.second.kill)
         cls.add_users("alice", "bob")
+        sh("pillarbox ctl domain dmarc example.test mark")  # There is no DNS here, so the default would defer mail on port 25.
         eventually(lambda: sh(f"curl -s {SECOND}:2080/readyz", check=False).startswith("ready"), "the second frontend")
 
     def setUp(self):
