@@ -282,7 +282,8 @@ class SlowUploads(hostile.HostileCase):
                 s.sendall(b".\r\n")
             for s in socks:
                 replies.add(s.recv(4096)[:9])
-            self.assertEqual(replies, {b"250 2.0.0", b"451 4.3.2"})
+            # A message also gets 4.4.3 if too many others are waiting for the first answer from DNS.
+            self.assertEqual(replies - {b"451 4.4.3"}, {b"250 2.0.0", b"451 4.3.2"})
             self.let_go(socks)
         self.attack(run)
 

@@ -99,7 +99,8 @@ class RspamdLab:
         for name, text in {"rspamd.conf": config, "rules.lua": RULES, "tlds": "test\n", "password": PASSWORD + "\n"}.items():
             (self.folder / name).write_text(text)
         self.start()
-        if "cannot init backend" in self.process.log():  # its workers race to create the databases, and the loser goes without
+        # Its workers race to create the databases. The loser goes without one, or keeps a lock that stops all learning.
+        if any(words in self.process.log() for words in ("cannot init backend", "database is locked")):
             self.kill()
             self.start()
 
