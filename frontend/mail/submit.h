@@ -64,7 +64,7 @@ struct submit_mail {
     struct shard_id shard;     /* of the account; 0: that of the request */
     const char *delivered_to;  /* the address that has forwarded it (RFC 9228); NULL: none has */
     bool relayed;              /* a stranger's, for the server of a relayed domain */
-    bool behind_alias;         /* The recipients are targets of aliases or forwards, even if `delivered_to` is NULL. */
+    bool behind_alias;         /* The recipients of this submitted mail are the targets of aliases or forwards. */
     bool to_postmaster;        /* The provider's postmaster address forwards a user's message. */
     const struct submit_rcpt *rcpts;
     size_t n_rcpts;

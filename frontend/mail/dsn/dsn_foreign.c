@@ -5,7 +5,7 @@
 #include "proto/base/piece.h"
 #include "proto/message/mail_address.h"
 
-#define DELIMITER_BYTES_MAX 72 /* RFC 2046, 5.1.1 */
+#define DELIMITER_BYTES_MAX 72 /* A MIME delimiter is "--" and a boundary of up to 70 bytes (RFC 2046, 5.1.1). */
 
 /* The gravest comes first. */
 static const struct {
@@ -182,7 +182,7 @@ static void plain_result_find(struct slice header, struct slice explanation, str
     }
 }
 
-/* Returns the line that begins the first part, or an empty slice if the message has no parts. */
+/* Returns the delimiter line of the first MIME part, or an empty slice if the message is not a multipart. */
 static struct slice first_delimiter(struct slice header, struct slice body)
 {
     const bool has_parts = slice_istarts_with(paragraph_value(header, "Content-Type"), "multipart/");
@@ -195,6 +195,7 @@ static struct slice first_delimiter(struct slice header, struct slice body)
     return slice_str("");
 }
 
+/* Returns the text from the next MIME delimiter on, or an empty slice if no delimiter follows. */
 static struct slice after_part(struct slice text, struct slice delimiter)
 {
     if (delimiter.n == 0) {
@@ -220,7 +221,7 @@ bool dsn_foreign_read(struct slice text, struct dsn_foreign *out)
             break;
         }
         paragraph_read(paragraph, &r);
-        /* The sender's own text follows a quoted header, up to the end of the part. The report may come after that. */
+        /* Skip the rest of this MIME part. It quotes the bounced message's body, which may look like a report. */
         if (!had_returned && r.found.returned.n > 0) {
             text = after_part(text, delimiter);
         }

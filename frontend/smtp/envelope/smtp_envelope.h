@@ -93,7 +93,7 @@ struct smtp_mail {
     bool loops;         /* the header says that it has come this way before, so the mail is left out */
     bool list;          /* Its remotes are large lists. */
     bool passed_on;     /* A user has submitted it, and other customers' aliases or forwards have chosen its remotes. */
-    bool behind_alias;  /* A user has submitted it, and its recipients are the targets of aliases or forwards. */
+    bool behind_alias;  /* This mail carries a submitted message to the targets of aliases or forwards. */
 };
 
 struct smtp_remote {
