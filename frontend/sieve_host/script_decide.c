@@ -456,7 +456,7 @@ static enum err decide_with_scripts(struct deciding *d)
     if (e == ERR_NOTFOUND || (e == OK && d->job.n_scripts == 0 && !has_long_fields)) {
         return OK;
     }
-    if (e == ERR_LOCKED) {
+    if (e == ERR_LOCKED && !has_long_fields) { /* The queue cannot carry those fields. */
         d->decision = (struct script_decision){.unfiltered = true, .stores = true};
         return OK;
     }

@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import smtplib
 import unittest
 
 import archive_rig
@@ -90,6 +91,15 @@ class Addresses(LocalCase):
             self.assertLessEqual(max(map(len, octets.splitlines())), 78)
         for user in boss, self.address("relieves"):
             self.assertNotIn(b"caught", self.check(user))
+
+    def test_a_long_list_of_addresses_is_refused_if_the_header_cannot_take_it(self):
+        self.server.ctl("domain", "add", "wordy.test", "--no-dkim")
+        desk = self.new_user("desk@wordy.test")
+        self.server.ctl("alias", "add", "@wordy.test", desk)
+        header = b"From: %s\r\n" % desk.encode() + b"Comments: %s\r\n" % (b"x" * 900) * 1300
+        with self.assertRaises(smtplib.SMTPDataError) as refusal:
+            self.submission(desk).sendmail(desk, [f"caught{n}@wordy.test" for n in range(40)], header + b"\r\nHello.\r\n")
+        self.assertEqual((refusal.exception.smtp_code, self.stored(desk, "INBOX")), (552, []))
 
     def test_of_two_forwarders_the_copy_names_neither(self):
         hidden, boss, assistant = map(self.user, ("hidden-first", "second-boss", "second-assistant"))

@@ -216,6 +216,21 @@ class Passing(SourceCase):
         self.assertEqual(self.subjects_here(user), subjects[0::2])
         self.assertEqual(self.subjects_here(user, "Filed"), subjects[1::2])
 
+    def test_a_frozen_catch_all_gets_a_copy_for_each_address(self) -> None:
+        user = self.remote_user("cato")
+        self.server.ctl("account", "switch", user)
+        self.server.ctl("account", "switch", user, "--hold")
+        self.server.ctl("domain", "add", "caught.test", "--no-dkim")
+        self.server.ctl("alias", "add", "@caught.test", user)
+        addresses = [user, "emil@caught.test", "fritz@caught.test"]
+        for first in range(len(addresses)):
+            refused = self.smtp().sendmail(STRANGER, addresses[first:], f"From: {STRANGER}\r\nSubject: caught\r\n\r\n")
+            self.assertEqual({address: code for address, (code, _) in refused.items()}, dict.fromkeys(addresses[first + 1:], 452))
+        self.server.ctl("account", "switch", user)
+        self.wait_queued([])
+        client = self.imap(user, "INBOX")
+        self.assertCountEqual([email.message_from_bytes(self.body_of(client, uid))["X-Original-To"] for uid in self.uids(client)], addresses)
+
     def test_the_mail_of_a_frozen_account_follows_it_back_to_the_source(self) -> None:
         user = self.remote_user("finn")
         self.server.ctl("account", "switch", user)

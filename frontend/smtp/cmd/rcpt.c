@@ -1,4 +1,5 @@
 #include "frontend/mail/local_count.h"
+#include "frontend/smtp/checks/smtp_caught.h"
 #include "frontend/smtp/checks/smtp_journal.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/checks/smtp_notify.h"
@@ -119,6 +120,10 @@ static struct smtp_status rcpt_accept_targets(struct rcpt_attempt *a)
     a->gone = err == ERR_NOTFOUND;
     if (err != OK) {
         return smtp_status_of(err, s->cfg->quota_permanent);
+    }
+    err = smtp_caught_check(s, a->to->mailbox, a->answer);
+    if (err != OK) {
+        return rcpt_status_of_addition(err);
     }
     err = smtp_journal_add_rcpt(&s->envelope, a->to->mailbox, a->srs_sender, NULL, a->options, a->answer);
     if (err == ERR_NOTFOUND) {

@@ -333,6 +333,16 @@ static enum err rcpt_leave_to_relay(struct smtp_envelope *e, struct smtp_rcpt *r
     return smtp_envelope_add_list_remote(e, r, name);
 }
 
+bool smtp_envelope_is_caught(const Pb__ReadResolveResult *to)
+{
+    for (size_t i = 0; i < to->n_aliases; i++) {
+        if (to->aliases[i][0] == '@') {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* list_name is NULL unless a relay is to expand the address. */
 static enum err add_rcpt(struct smtp_envelope *e, const char *address, const char *list_name,
                          const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *to)
@@ -346,9 +356,7 @@ static enum err add_rcpt(struct smtp_envelope *e, const char *address, const cha
     }
     r.lmtp_orcpt = e->per_rcpt && options->given_orcpt.n > 0 ? arena_slice_str(e->arena, options->given_orcpt) : "";
     TRY_ALLOC(r.lmtp_orcpt);
-    for (size_t i = 0; i < to->n_aliases; i++) {
-        r.catch_all = r.catch_all || to->aliases[i][0] == '@';
-    }
+    r.catch_all = smtp_envelope_is_caught(to);
     if (list_name != NULL) {
         TRY(rcpt_leave_to_relay(e, &r, list_name));
     } else {

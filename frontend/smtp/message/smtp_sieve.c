@@ -71,7 +71,7 @@ static enum err decide_target(struct smtp_envelope *e, const struct script_mail 
     SCOPED_BUF(more, e->n_rcpts * sizeof(char *));
     TRY(smtp_paths_describe(e, t, &more, &r));
     SCOPED_BUF(long_fields, SPOOLED_HEADER_BYTES_MAX);
-    if (t->long_fields && r.pending_max > 0 && m->content->state != SPOOLED_CUT) {
+    if (t->long_fields) {
         TRY(smtp_paths_write_long_fields(e, t, &long_fields));
         r.long_fields = buf_slice(&long_fields);
         r.alone = false;
@@ -197,11 +197,21 @@ void smtp_sieve_end(const struct smtp_session *s)
     }
 }
 
+/* Each of these targets needs a pending delivery, which the scripts of other targets must not use up. */
+static size_t count_long_fields(const struct smtp_envelope *e)
+{
+    size_t n = 0;
+    for (uint32_t i = 0; i < e->n_targets; i++) {
+        n += e->targets[i].long_fields;
+    }
+    return n;
+}
+
 bool smtp_sieve_run(struct smtp_session *s, struct spooled_message *content, const struct submit_content *outgoing)
 {
     struct smtp_envelope *e = &s->envelope;
     const struct script_mail m = mail_of_session(s, content, outgoing);
-    size_t pending_left = OUTCOME_REQUEST_PENDING_MAX;
+    size_t pending_left = (size_t)u64_minus(OUTCOME_REQUEST_PENDING_MAX, count_long_fields(e));
     answer_for_forwarders(s, &m);
     smtp_paths_find_in_header(e, buf_slice(&content->header));
     for (uint32_t i = 0; i < e->n_targets; i++) {
@@ -209,6 +219,11 @@ bool smtp_sieve_run(struct smtp_session *s, struct spooled_message *content, con
         if ((!t->has_sieve && !t->long_fields) || e->commit_shards[t->commit_shard].status != OK) {
             continue;
         }
+        if (t->long_fields && content->state == SPOOLED_CUT) { /* The fields cannot be added to such a header. */
+            smtp_envelope_settle(e, t->commit_shard, ERR_LIMIT, NULL);
+            continue;
+        }
+        pending_left += t->long_fields;
         enum err err = decide_target(e, &m, t, &pending_left);
         if (err != OK) {
             defer_commit_shard(s, t, err);
