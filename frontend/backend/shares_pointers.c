@@ -138,6 +138,33 @@ enum err shares_pointer_put(struct backend *b, const struct share_grantee *g, co
     return pointer_call(b, g, owner, generation, &op);
 }
 
+static enum err pointer_room_check(struct backend *b, const struct account_ref *guest, struct account_id owner)
+{
+    struct pointer_list stored;
+    SCOPED_ARENA(arena, SCRATCH_BYTES);
+    TRY(shares_pointers_read(b, guest, &arena, &stored));
+    for (size_t i = 0; i < stored.n; i++) {
+        if (stored.list[i]->account == owner.v) {
+            return OK;
+        }
+    }
+    if (stored.n >= SHARE_POINTERS_MAX) {
+        return ERR_LIMIT;
+    }
+    return OK;
+}
+
+enum err shares_room_check(struct backend *b, const struct account_ref *guest, struct account_id owner)
+{
+    const struct share_grantee g = {guest, mail_address_domain(guest->name)};
+    const enum err e = pointer_room_check(b, guest, owner);
+    if (e != ERR_LIMIT) {
+        return e;
+    }
+    TRY(pointers_sweep(b, &g, guest));
+    return pointer_room_check(b, guest, owner);
+}
+
 enum err shares_announce(struct backend *b, const struct account_ref *owner, struct arena *arena)
 {
     const struct share_grantee anyone = {.domain = mail_address_domain(owner->name)};

@@ -345,6 +345,31 @@ class Limits(Shares):
             self.assertIn(team, self.ctl("identity", "list", member))
         self.assertEqual((status, write), (0, 8))
 
+    def assert_no_team(self, team, first, full):
+        self.assertRegex(self.refusal("team", "add", team, first, full), f"{full}.*nothing was changed")
+        self.assertEqual(self.rights(first), [])
+        self.refusal("user", "show", team)
+
+    def test_a_member_with_too_many_sender_addresses_leaves_the_team_unmade(self):
+        first, full = self.domain("senders.test", "first", "full")
+        self.ctl("identity", "add", full, *(f"{n:049}@senders.test" for n in range(1000)))
+        for n in range(1000, 1100):
+            if self.server.ctl("identity", "add", full, f"{n:049}@senders.test", check=False).returncode != 0:
+                break
+        team = f"{'t' * 49}@senders.test"
+        self.assert_no_team(team, first, full)
+        self.ctl("team", "add", team, first, full, "--no-send")
+
+    def test_a_guest_of_too_many_owners_leaves_the_team_unmade(self):
+        first, full = self.domain("guests.test", "first", "full")
+        teams = [f"team{n}@guests.test" for n in range(500)]
+        for team in teams:
+            self.ctl("team", "add", team, full, "--no-send")
+        self.assert_no_team("last@guests.test", first, full)
+        self.ctl("team", "add", teams[0], full)
+        self.ctl("user", "remove", teams[1])
+        self.ctl("team", "add", "last@guests.test", first, full)
+
     def test_anyone_is_limited_and_can_be_forbidden(self):
         one, two, guest = self.domain("open.test", "one", "two", "guest")
         outsider, = self.domain("next.test", "outsider")

@@ -96,7 +96,8 @@ static enum err members_find(struct verb *v, const char *team, struct verb_texts
 struct team_size {
     struct verb_targets grantees;
     size_t folders;
-    size_t other_rights; /* Number of the rights of grantees who are not in the request. */
+    struct account_id id; /* 0: the team is new. */
+    size_t other_rights;  /* Number of the rights of grantees who are not in the request. */
 };
 
 static enum err team_folder_count(struct verb *v, const Pb__MailboxInfo *mailbox, void *user)
@@ -117,6 +118,7 @@ static enum err existing_size_add(struct verb *v, const char *address, struct te
     const size_t requested = io->grantees.n;
     TRY(verb_account_find(v, address, &user));
     TRY(verb_share_user(v, address, &team));
+    io->id = team.id;
     TRY(verb_mailboxes(v, team.shard, team.id, NULL, team_folder_count, io));
     TRY(shares_get(v->backend, &team, NULL, &v->arena, &rights, &n));
     for (size_t i = 0; i < n; i++) {
@@ -124,6 +126,23 @@ static enum err existing_size_add(struct verb *v, const char *address, struct te
         io->other_rights += verb_targets_find(v, &io->grantees, rights[i].identifier) >= requested;
     }
     return OK;
+}
+
+static enum err member_room_check(struct verb *v, const char *member, const char *team, struct account_id team_id)
+{
+    struct account_ref guest;
+    TRY(verb_share_user(v, member, &guest));
+    enum err e = shares_room_check(v->backend, &guest, team_id);
+    if (e == OK && !verb_given(v, "no_send")) {
+        e = verb_identity_room_check(v, member, team);
+    }
+    if (e == ERR_LIMIT) {
+        return verb_fail_on(
+            v, e, "member", member,
+            CODED("team.member_full",
+                  "this user has reached a limit on shared folders or sender addresses; nothing was changed"));
+    }
+    return e;
 }
 
 /* Storage adds one member at a time, so its refusal would leave a part of the team. */
@@ -147,6 +166,9 @@ static enum err team_size_check(struct verb *v, const char *address, struct verb
                   "the number of a team's members times the number of its folders can be at most %u; nothing "
                   "was changed"),
             RIGHTS_ROWS_MAX);
+    }
+    for (size_t i = 0; i < members.n; i++) {
+        TRY(member_room_check(v, members.list[i], address, size.id));
     }
     return OK;
 }
@@ -268,7 +290,7 @@ static enum err member_add(struct verb *v, struct account_ref *team, const char 
     return verb_identity_grant(v, member, team->name);
 }
 
-/* A member's own limits show only now, so that failure says how far the command has come. */
+/* Another request may have filled a member's room since the check, so that failure says how far the command came. */
 static enum err members_add(struct verb *v, struct account_ref *team, struct verb_texts members)
 {
     size_t revoked = 0;

@@ -7,10 +7,12 @@
 #include "deploy/admin/verbs/directory/names.h"
 #include "frontend/backend/settings.h"
 #include "proto/message/mail_address.h"
+#include "proto/settings/setting_kind.h"
 #include "storage/directory/directory.h"
 #include "storage/mailbox/key.h"
 
 #define GRANTS_AT_ONCE_MAX 1000
+#define GRANT_FRAME_BYTES 4 /* The most that the tag and the lengths of one more grant add to a packed setting. */
 
 const struct verb_param verb_identity_params[] = {
     {"user", PARAM_ADDRESS, PARAM_SUBJECT, "Email address of the user whose sender identities are changed."},
@@ -238,6 +240,19 @@ static enum err grant_change(struct verb *v, const char *user, const char *addre
 enum err verb_identity_grant(struct verb *v, const char *user, const char *address)
 {
     return grant_change(v, user, address, grant_put);
+}
+
+enum err verb_identity_room_check(struct verb *v, const char *user, const char *address)
+{
+    Pb__Setting *setting;
+    char *grant;
+    TRY(grant_parse(v, address, &grant));
+    TRY(verb_setting_get(v, PB__SETTING_KIND__SETTING_IDENTITIES, user, &setting));
+    if (setting != NULL && !grants_have(grants_of(setting), grant) &&
+        pb__setting__get_packed_size(setting) + strlen(grant) + GRANT_FRAME_BYTES > SETTING_BYTES_MAX) {
+        return ERR_LIMIT;
+    }
+    return OK;
 }
 
 static enum err grant_leads_to(struct verb *v, const char *grant, struct account_id account, bool *out)
