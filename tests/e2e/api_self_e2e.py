@@ -2,6 +2,7 @@
 """What users do for themselves through the API: vacation, forward, senders, scripts and deleted mail."""
 # Covers: deploy/admin/api deploy/admin/verbs/sieve deploy/admin/verbs/accounts deploy/admin/verbs/users
 
+import re
 import urllib.parse
 
 import api
@@ -185,6 +186,34 @@ class Deleted(SelfCase):
         self.assertEqual(me.post(base + "/undelete", {"ids": [copy["id"]]})["restored"], 1)
         self.assertEqual(self.server.ctl("account", "undelete", user, "--copies").stdout, "1 of 1 messages are back\n")
         self.assertEqual(self.count(user, "INBOX"), 3)
+
+    def test_later_pages_do_not_read_all_deleted_mail_again(self):
+        user, me, base = self.own("hoarding")
+        client = self.wire_imap(user)
+        client.append("INBOX", b"Subject: many\r\n\r\nText.\r\n")
+        for command in "SELECT INBOX", *["COPY 1:* INBOX"] * 14:
+            client.must(command)
+        self.lose(user, "INBOX")
+
+        def reads():
+            return float(re.search(r'pillarbox_rpc_requests_total{kind="read"} (\S+)', self.server.get("/metrics")[1])[1])
+        cursor, costs = "", []
+        for _ in range(6):
+            before = reads()
+            cursor = "&after=" + me.get(base + "/deleted/messages?limit=5" + cursor)["next"]
+            costs.append(reads() - before)
+        self.assertGreater(costs[0], 2**14 / 1000)
+        self.assertLess(min(costs[1:]), 2**14 / 1000 / 2, costs)
+
+    def test_a_later_page_offers_what_was_lost_after_the_first(self):
+        user, me, base = self.own("turning")
+        for subject in "first", "second":
+            self.deliver(user, f"Subject: {subject}\r\n\r\nText.\r\n".encode())
+        self.file(user, "INBOX", "Archive")
+        page = me.get(base + "/deleted/messages?copies=true&limit=1")
+        self.lose(user, "Archive")
+        rest = me.get(base + "/deleted/messages?copies=true&after=" + page["next"])["items"]
+        self.assertEqual([(m["mailbox"], m["copy"]) for m in rest], [("INBOX", True), ("Archive", False), ("Archive", False)])
 
     def test_a_message_that_was_filed_back_returns_once(self):
         user, me, base = self.own("undecided")

@@ -1,5 +1,7 @@
 #include "deploy/admin/verbs/accounts/kept_copies.h"
 
+#include <inttypes.h>
+#include <pthread.h>
 #include <stdlib.h>
 
 #include "proto/base/bytes.h"
@@ -9,6 +11,7 @@
 
 #define SHARED_BYTES_MAX ((size_t)1 << 30)
 #define REFERENCE_BYTES 12
+#define PASSED_ON_MAX 4
 /* A large deletion takes several log entries, so rows of one folder that are this close count as one deletion. */
 #define DELETION_PAUSE_MS 60000
 
@@ -20,13 +23,86 @@ struct shared_row {
 void kept_copies_init(struct kept_copies *c, struct shard_id shard, const Pb__ReadKept *selection)
 {
     *c = (struct kept_copies){.shard = shard, .selection = *selection};
+    buf_init(&c->source, SHARED_BYTES_MAX);
     buf_init(&c->rows, SHARED_BYTES_MAX);
 }
 
 void kept_copies_fini(struct kept_copies *c)
 {
+    buf_fini(&c->source);
     buf_fini(&c->rows);
 }
+
+/* --- between the pages of a listing --- */
+
+static struct {
+    pthread_mutex_t lock;
+    struct kept_copies entries[PASSED_ON_MAX]; /* Only their buffers are used. An empty `source` marks a free entry. */
+    size_t next_victim;
+} passed_on = {.lock = PTHREAD_MUTEX_INITIALIZER};
+
+static void copies_swap(struct kept_copies *a, struct kept_copies *b)
+{
+    const struct kept_copies was = *a;
+    a->source = b->source;
+    a->rows = b->rows;
+    b->source = was.source;
+    b->rows = was.rows;
+}
+
+/* Returns PASSED_ON_MAX if no entry has this source. The caller holds the lock. */
+static size_t passed_on_find(struct slice source)
+{
+    size_t i = 0;
+    while (i < PASSED_ON_MAX && !slice_eq(buf_slice(&passed_on.entries[i].source), source)) {
+        i++;
+    }
+    return i;
+}
+
+void kept_copies_pass_on(struct kept_copies *c)
+{
+    if (!c->is_read) {
+        return;
+    }
+    pthread_mutex_lock(&passed_on.lock);
+    size_t i = passed_on_find(slice_str(""));
+    if (i == PASSED_ON_MAX) {
+        i = passed_on.next_victim++ % PASSED_ON_MAX;
+    }
+    copies_swap(c, &passed_on.entries[i]);
+    pthread_mutex_unlock(&passed_on.lock);
+    c->is_read = false;
+}
+
+static bool passed_on_take(struct kept_copies *c)
+{
+    pthread_mutex_lock(&passed_on.lock);
+    const size_t i = passed_on_find(buf_slice(&c->source));
+    if (i < PASSED_ON_MAX) {
+        copies_swap(c, &passed_on.entries[i]);
+        buf_reset(&passed_on.entries[i].source);
+    }
+    pthread_mutex_unlock(&passed_on.lock);
+    return i < PASSED_ON_MAX;
+}
+
+/* An expunge, an undelete or a rename raises the account's MODSEQ, and expiry lowers the number of its kept rows. */
+static enum err source_describe(struct verb *v, struct kept_copies *c)
+{
+    const Pb__ReadKept *s = &c->selection;
+    Pb__ReadAccount req = PB__READ_ACCOUNT__INIT;
+    const Pb__ReadAccountResult *a = NULL;
+    SCOPED_ARENA(arena, v->arena.limit_bytes);
+    const struct verb_exchange x = {
+        .shard = c->shard, .account = {s->account}, .call = rpc_account(&req, &a), .arena = &arena};
+    req.account = s->account;
+    TRY(verb_exchange(v, &x));
+    return buf_printf(&c->source, "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %d %s", s->account,
+                      a->modseq, a->kept_messages, s->since_ms, s->until_ms, s->removed, s->name);
+}
+
+/* --- the rows that share an email --- */
 
 enum err kept_reference_get(const Pb__ReadKeptResult *page, size_t i, struct kept_reference *out)
 {
@@ -128,6 +204,17 @@ static void shared_rows_reduce(struct kept_copies *c)
     buf_truncate(&c->rows, emails * sizeof(*rows));
 }
 
+static enum err shared_rows_load(struct verb *v, struct kept_copies *c)
+{
+    TRY(source_describe(v, c));
+    if (!passed_on_take(c)) {
+        TRY(shared_rows_read(v, c));
+        shared_rows_reduce(c);
+    }
+    c->is_read = true;
+    return OK;
+}
+
 enum err kept_copies_has(struct verb *v, struct kept_copies *c, struct kept_reference row, bool *out)
 {
     const struct shared_row wanted = {.is = row};
@@ -139,9 +226,7 @@ enum err kept_copies_has(struct verb *v, struct kept_copies *c, struct kept_refe
         return OK;
     }
     if (!c->is_read) {
-        TRY(shared_rows_read(v, c));
-        shared_rows_reduce(c);
-        c->is_read = true;
+        TRY(shared_rows_load(v, c));
     }
     const struct shared_row *rows = shared_rows(c, &n);
     if (n > 0) {

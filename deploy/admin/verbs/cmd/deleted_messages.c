@@ -99,6 +99,7 @@ static enum err deleted_page_give(struct verb *v, struct verb_kept_walk *walk, s
         p->next =
             (struct verb_kept_key){walk->request.from_ms, (uint32_t)walk->request.from_mailbox, walk->request.from_uid};
     }
+    kept_copies_pass_on(&walk->known);
     verb_kept_id_write(p->next, next);
     return verb_next(v, next);
 }
