@@ -25,6 +25,7 @@ from remote import WAIT_S, Remote, Rule
 ZONE = "TEST-2"  # two hours east of Greenwich, so that local times differ from UTC
 PASSWORD = "secret"
 USAGE = "usage: pillarbox ctl [--data DIR | --node URL] "
+PROGRESS = re.compile(r"(?m)^pillarbox ctl: \d+( of \d+)? [\w ]+(, .*)?\n")  # Only a slow machine prints such lines.
 YEAR = r"20(?:2[5-9]|[3-9]\d)"  # the times that transcripts name are earlier
 MASKS = [
     (r"\d+\.\d+\.\d+\+\d{8}\.\d{6}\.\d+\.\w+(\.dirty)?|(?<=Pillarbox )\d+\.\d+\.\d+", "X.Y.Z"),  # the version
@@ -116,6 +117,7 @@ class Transcript:
         stdout, stderr, status = self.run(words, self.program_for(words))
         if words[-2:-1] == ["<<<"] and words[-1].strip() == PASSWORD:
             stderr = re.sub(r".*: the password is easy to guess\n", "", stderr)
+        stderr = PROGRESS.sub("", stderr)
         if status == 0 and "--json" in words and stdout:
             json.loads(stdout)
         before, found, usage = stderr.partition(USAGE)
