@@ -213,7 +213,8 @@ rm -f "$count"
 $prepare
 
 # With the default quarantine of 256 MiB, tests that allocate much spend a quarter of their time on fresh pages.
-export ASAN_OPTIONS=${ASAN_OPTIONS:-strict_string_checks=1:quarantine_size_mb=32:malloc_context_size=12}
+# Detecting the use of a stack frame after its return nearly doubles a test's time, so plan.py turns it on only for some long tests.
+export ASAN_OPTIONS=${ASAN_OPTIONS:-strict_string_checks=1:quarantine_size_mb=32:malloc_context_size=12:detect_stack_use_after_return=0}
 export UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 export TSAN_OPTIONS=${TSAN_OPTIONS:-halt_on_error=1:suppressions=$PWD/tests/support/tsan.supp}
 # Sanitizers of these compilers cannot map their shadow where newer kernels randomize with 32 bits.

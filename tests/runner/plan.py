@@ -32,6 +32,11 @@ def long_variant(test: Test, prefix: str) -> Test:
     return dataclasses.replace(test, name=f"{prefix}/{test.name}", labels={"long"}, timeout_s=2 * test.timeout_s)
 
 
+def thorough(test: Test) -> Test:
+    """Adds further seeds and rounds, and has ASan detect the use of a stack frame after its return."""
+    return with_environment(test, PB_THOROUGH="1", ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":detect_stack_use_after_return=1")
+
+
 def program(test: Test, build: Path) -> str:
     """The target pillarbox_test differs from the installed program only by its cheap password hash."""
     installed = "PB_REAL_HASH" in test.environment or INSTALLED.fullmatch(test.name)
@@ -67,9 +72,9 @@ def variants(test: Test, builds: Path) -> list[Test]:
     if "PB_BIN" in test.environment or test.name == "bench_growth":
         return suite_variants(test, builds)
     if "long" in test.labels and GOOGLE_TEST.fullmatch(test.name):
-        return [with_environment(test, PB_THOROUGH="1")]
+        return [thorough(test)]
     if has_thorough_mode(test):
-        return [test, long_variant(with_environment(test, PB_THOROUGH="1"), "thorough")]
+        return [test, long_variant(thorough(test), "thorough")]
     return [test]
 
 
@@ -82,7 +87,7 @@ def all_tests(builds: Path, presets: list[str]) -> list[Test]:
             if preset == "asan":
                 tests += variants(test, builds)
             elif "long" in test.labels and OTHER_BUILDS[preset].fullmatch(test.name):
-                tests.append(long_variant(with_environment(test, PB_THOROUGH="1"), preset))
+                tests.append(long_variant(thorough(test), preset))
     return tests
 
 

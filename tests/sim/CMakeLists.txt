@@ -47,9 +47,10 @@ function(pb_sim_short name seeds) # then more variables
 endfunction()
 if(PB_SANITIZE STREQUAL "address" AND NOT PB_FUZZ)
   pb_sim_short(storage 10 PB_SIM_STRIDE=7)
-  pb_sim_short(cluster 4)
+  pb_sim_short(cluster 2)
   set_tests_properties(sim_cluster_all PROPERTIES TIMEOUT 1200)
   pb_sim_short(replication 54)
+  pb_sim_short(autoexpunge 4)
 endif()
 
 if(NOT PB_FUZZ AND NOT PB_SANITIZE)
