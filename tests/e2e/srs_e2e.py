@@ -164,6 +164,23 @@ class ReturnAddresses(SendingCase):
         self.send("", [self.forward("omitted@outside.test").sender], b"From: postmaster@private.test\r\n\r\nsecret@private.test is unknown\r\n")
         self.assertNotRegex(self.left_for("omitted@outside.test").data, rb"secret|private\.test")
 
+    def test_a_late_bounce_in_an_unknown_form_is_replaced_and_a_reply_is_not(self) -> None:
+        text = b"secret@private.test is unknown\r\n"
+        for n, octets in enumerate((b"From: MAILER-DAEMON@private.test\r\nContent-Transfer-Encoding: base64\r\n\r\n" + base64.b64encode(text) + b"\r\n",
+                                    b"From: noreply@private.test\r\nSubject: Undeliverable: a letter\r\n\r\n" + text,
+                                    b"From: Mail Delivery Subsystem <>\r\nSubject: Re: a letter\r\n\r\n" + text)):
+            self.send("", [self.forward(f"odd{n}@outside.test").sender], octets)
+            self.assertNotRegex(self.left_for(f"odd{n}@outside.test").data, rb"secret|private\.test")
+        self.send("", [self.forward("answered@outside.test").sender], b"From: away@far.test\r\nSubject: Re: a letter\r\n\r\nBack on Monday.\r\n")
+        self.assertIn(b"Back on Monday.", self.left_for("answered@outside.test").data)
+
+    def test_a_late_bounce_of_a_resent_message_ignores_its_earlier_delivery(self) -> None:
+        writer = self.new_user("resender")
+        self.server.ctl("alias", "add", "resent@example.test", "secret.resent@private.test")
+        self.submission(writer).sendmail(writer, ["resent@example.test"], make_message(writer, f"Received: by old for <{writer}>; 1 Jan 2027 00:00 +0000\r\n"))
+        self.bounce_late(self.left_for("secret.resent@private.test"), LATE_BOUNCES[0][0])
+        self.check_late(self.stored(writer, 1)[0].as_bytes(), ("resent@example.test", "failed", "5.2.2"))
+
     def test_a_target_has_no_display_name(self) -> None:
         for target in ("Ann<ann@far.test>", "<team:ann@far.test>", "<ann@far.test>,"):
             self.assertEqual(self.server.ctl("alias", "add", "named@example.test", target, check=False).returncode, 1, target)

@@ -156,7 +156,7 @@ void as_foreign_bounce(slice text)
     }
     ASSERT(strspn(found.status, "0123456789.") == strlen(found.status));
     ASSERT(text_of(text).contains(text_of(found.returned)) && text_of(text).contains(text_of(found.envid)));
-    for (size_t i = dsn_foreign_recipients(found.returned, named); i-- > 0;) {
+    for (size_t i = dsn_foreign_recipients(found.returned, "mx", named); i-- > 0;) {
         ASSERT(text_of(found.returned).contains(text_of(named[i])));
     }
 }

@@ -160,12 +160,24 @@ static bool is_plain_warning(struct slice header)
     return false;
 }
 
-/* A daemon's message that names no recipient reports no failed delivery. */
-static bool is_plain_bounce(struct slice header, struct slice body)
+static bool is_from_daemon(struct slice header)
 {
     const struct slice from = paragraph_value(header, "From");
-    return paragraph_value(header, "X-Failed-Recipients").n > 0 ||
-           ((has_word(from, "MAILER-DAEMON") || has_word(from, "postmaster@")) && has_word(body, "@"));
+    return paragraph_value(header, "X-Failed-Recipients").n > 0 || has_word(from, "MAILER-DAEMON") ||
+           has_word(from, "postmaster@") || !has_word(from, "@");
+}
+
+/* These are the marks of automatic replies from programs that do not write Auto-Submitted. */
+static bool is_plain_reply(struct slice header)
+{
+    static const char *const subjects[] = {"Re:", "AW:", "Auto", "Out of", "Away", "Vacation"};
+    const struct slice subject = paragraph_value(header, "Subject");
+    bool marked = paragraph_value(header, "X-Autoreply").n > 0 || paragraph_value(header, "X-Autorespond").n > 0 ||
+                  slice_ieq_str(paragraph_value(header, "Precedence"), "auto_reply");
+    for (size_t i = 0; i < sizeof(subjects) / sizeof(subjects[0]); i++) {
+        marked = marked || slice_istarts_with(subject, subjects[i]);
+    }
+    return marked && !is_from_daemon(header);
 }
 
 static void plain_result_find(struct slice header, struct slice explanation, struct dsn_foreign *io)
@@ -228,7 +240,7 @@ bool dsn_foreign_read(struct slice text, struct dsn_foreign *out)
     }
     if (r.gravest < N_FOREIGN_ACTIONS) {
         r.found.action = foreign_actions[r.gravest].action;
-    } else if (!r.is_other && (r.found.returned.n > 0 || is_plain_bounce(header, explanation))) {
+    } else if (!r.is_other && (r.found.returned.n > 0 || !is_plain_reply(header))) {
         plain_result_find(header, explanation, &r.found);
     } else {
         return false;
@@ -261,13 +273,27 @@ static bool list_has_address(struct slice list, struct slice address)
            (end == list.n || !mail_local_octet_is_plain(list.p[end]));
 }
 
-size_t dsn_foreign_recipients(struct slice returned, struct slice out[DSN_FOREIGN_ADDRESSES_MAX])
+/* Whether this is the value of the Received field that `hostname` wrote when a user submitted the message. */
+static bool is_submission(struct slice received, const char *hostname)
+{
+    struct slice rest = slice_sub(received, word_find(received, slice_str(hostname)) + strlen(hostname), received.n);
+    if (!slice_istarts_with(rest, " with ")) {
+        return false;
+    }
+    rest = slice_sub(rest, strlen(" with "), rest.n);
+    struct slice line = piece_take(&rest, '\n');
+    return slice_iamong(piece_cut(&line, ' '), "ESMTPA ESMTPSA UTF8SMTPA UTF8SMTPSA ");
+}
+
+size_t dsn_foreign_recipients(struct slice returned, const char *hostname, struct slice out[DSN_FOREIGN_ADDRESSES_MAX])
 {
     const struct slice to = paragraph_value(returned, "To");
     const struct slice cc = paragraph_value(returned, "Cc");
     struct slice name, value, line;
     size_t n = 0;
-    for (int searches = 0; msg_header_next(&returned, &name, &value, &line);) {
+    bool submitted = false; /* The fields below are from an earlier delivery of a message that a user has resent. */
+    for (int searches = 0; !submitted && msg_header_next(&returned, &name, &value, &line);) {
+        submitted = slice_ieq_str(name, "Received") && is_submission(value, hostname);
         const struct slice address = trace_recipient(name, value);
         if (address.n == 0 || address.n > MAIL_LOCAL_BYTES_MAX + DOMAIN_BYTES_MAX) {
             continue;

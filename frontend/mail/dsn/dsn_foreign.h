@@ -17,9 +17,11 @@ struct dsn_foreign {
     enum msg_encoding encoding; /* The transfer encoding of `returned`. */
 };
 
-/* `text` is the beginning of a message. Returns false if that is no bounce. */
+/* `text` is the beginning of a message that may be a bounce. Returns false only for a read receipt, a report of abuse
+ * or an automatic reply, because a bounce in an unknown form would reveal the target. */
 bool dsn_foreign_read(struct slice text, struct dsn_foreign *out);
 
 /* Finds the recipient addresses that the trace fields of a returned header name, and returns their number. The earliest
- * comes first. The list ends before the first redirect whose owner the sender has not named in To or Cc. */
-size_t dsn_foreign_recipients(struct slice returned, struct slice out[DSN_FOREIGN_ADDRESSES_MAX]);
+ * comes first. The list ends before the first redirect whose owner the sender has not named in To or Cc. Fields that
+ * are older than a submission at `hostname` do not count. */
+size_t dsn_foreign_recipients(struct slice returned, const char *hostname, struct slice out[DSN_FOREIGN_ADDRESSES_MAX]);

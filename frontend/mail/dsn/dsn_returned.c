@@ -44,7 +44,7 @@ static enum err returned_decode(const struct dsn_foreign *foreign, struct buf *o
 static enum err given_address_find(const struct dsn_returned *r, struct slice returned, struct arena *arena, char **out)
 {
     struct slice named[DSN_FOREIGN_ADDRESSES_MAX];
-    const size_t n = dsn_foreign_recipients(returned, named);
+    const size_t n = dsn_foreign_recipients(returned, r->hostname, named);
     for (size_t i = 0; i < n; i++) {
         const Pb__ReadResolveResult *found;
         if (!mail_address_valid(named[i], MAIL_ADDRESS_REMOTE)) {
