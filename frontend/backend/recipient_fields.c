@@ -18,6 +18,16 @@ static const char *with_a_labels(const char *address, struct arena *arena)
     return ascii;
 }
 
+bool recipient_fields_is_caught(const Pb__ReadResolveResult *to)
+{
+    for (size_t i = 0; i < to->n_aliases; i++) {
+        if (to->aliases[i][0] == '@') {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum err recipient_fields_original_to(const char *address, const char *orcpt, struct arena *arena, const char **out)
 {
     char *recorded = NULL;

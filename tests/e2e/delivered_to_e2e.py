@@ -101,6 +101,36 @@ class Addresses(LocalCase):
             self.submission(desk).sendmail(desk, [f"caught{n}@wordy.test" for n in range(40)], header + b"\r\nHello.\r\n")
         self.assertEqual((refusal.exception.smtp_code, self.stored(desk, "INBOX")), (552, []))
 
+    def catch_all(self, domain):
+        self.server.ctl("domain", "add", domain, "--no-dkim")
+        desk = self.new_user(f"desk@{domain}")
+        self.server.ctl("alias", "add", f"@{domain}", desk)
+        return desk, [f"emil@{domain}", f"fritz@{domain}"]
+
+    def test_the_deputy_of_a_catch_all_sees_its_addresses(self):
+        (desk, caught), deputy = self.catch_all("absent.test"), self.user("deputy")
+        self.server.ctl("alias", "add", "--forward", desk, deputy)
+        self.smtp().sendmail(STRANGER, caught, TEXT)
+        self.check(deputy, ", ".join(caught))
+
+    def test_redirects_to_a_catch_all_deliver_a_copy_for_each_address(self):
+        (desk, caught), sorter = self.catch_all("redirected.test"), self.user("sorts")
+        self.server.ctl("sieve", "put", sorter, "--activate", "--no-wait", stdin="".join(f'redirect "{address}";' for address in caught))
+        self.smtp().sendmail(STRANGER, [sorter], TEXT)
+        copies = eventually(lambda: len(found := self.stored(desk, "INBOX")) == 2 and found, "two copies")
+        self.assertCountEqual([email.message_from_bytes(copy)["X-Original-To"] for copy in copies], caught)
+
+    def test_a_catch_all_lists_each_orcpt_of_one_lmtp_recipient(self):
+        desk, caught = self.catch_all("behind.test")
+        client = self.lmtp()
+        client.ehlo()
+        client.mail(STRANGER)
+        for address in caught:
+            self.assertEqual(client.rcpt("any@behind.test", [f"ORCPT=rfc822;{address}"])[0], 250)
+        client.data(TEXT)
+        self.assertEqual(client.getreply()[0], 250)
+        self.check(desk, ", ".join(caught))
+
     def test_of_two_forwarders_the_copy_names_neither(self):
         hidden, boss, assistant = map(self.user, ("hidden-first", "second-boss", "second-assistant"))
         for user in hidden, boss:

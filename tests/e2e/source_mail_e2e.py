@@ -231,6 +231,32 @@ class Passing(SourceCase):
         client = self.imap(user, "INBOX")
         self.assertCountEqual([email.message_from_bytes(self.body_of(client, uid))["X-Original-To"] for uid in self.uids(client)], addresses)
 
+    def test_the_source_learns_a_caught_address_and_a_freeze_defers_several(self) -> None:
+        user = self.remote_user("cleo")
+        self.server.ctl("domain", "add", "rest.test", "--no-dkim")
+        self.server.ctl("alias", "add", "@rest.test", user)
+        self.smtp().sendmail(STRANGER, ["emil@rest.test", self.new_user("beside")], f"From: {STRANGER}\r\n\r\n")
+        self.wait_queued([])
+        self.assertEqual([mail["X-Original-To"] for mail in self.at_source(user)], ["emil@rest.test"])
+        self.server.ctl("account", "switch", user)
+        client = self.smtp()
+        client.ehlo()
+        client.mail(STRANGER)
+        self.assertEqual([client.rcpt(f"{name}@rest.test")[0] for name in ("emil", "fritz")], [250, 250])
+        self.server.ctl("account", "switch", user, "--hold")
+        self.assertEqual(client.data(f"From: {STRANGER}\r\n\r\n")[0], 451)
+
+    def test_a_queued_copy_does_not_name_a_blind_forwarder(self) -> None:
+        user, hidden = self.remote_user("nina"), self.new_user("hidden")
+        self.server.ctl("account", "switch", user)
+        self.server.ctl("alias", "add", "--forward", hidden, user)
+        self.server.ctl("account", "switch", user, "--hold")
+        self.smtp().sendmail(STRANGER, [hidden, user], f"From: {STRANGER}\r\n\r\n")
+        self.server.ctl("account", "switch", user)
+        self.wait_queued([])
+        client = self.imap(user, "INBOX")
+        self.assertEqual([b"hidden" in self.body_of(client, uid) for uid in self.uids(client)], [False])
+
     def test_the_mail_of_a_frozen_account_follows_it_back_to_the_source(self) -> None:
         user = self.remote_user("finn")
         self.server.ctl("account", "switch", user)

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "frontend/backend/backend_node.h"
+#include "frontend/backend/recipient_fields.h"
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/net/fiber.h"
 #include "frontend/relay/lists/list_expansion.h"
@@ -138,7 +139,7 @@ static enum err list_member_fail(const struct list_expansion *x, const char *add
 static enum err list_member_of_target(const struct list_expansion *x, Pb__ResolvedTarget *t, struct list_member *out)
 {
     const size_t length = strlen(t->remote_address);
-    *out = (struct list_member){.key = t->account, .target = t};
+    *out = (struct list_member){.key = t->account ^ x->account_salt, .target = t};
     if (t->account != 0) {
         return OK;
     }
@@ -162,7 +163,7 @@ static void list_forwarders_collect(struct list_expansion *x, struct slice serve
     qsort(x->mailboxes, n_targets, sizeof(*x->mailboxes), compare_u64s);
     for (size_t i = 0; i < x->answer->n_forwarders; i++) {
         const Pb__ResolvedTarget *t = x->answer->forwarders[i];
-        const struct list_member m = {.key = t->account, .target = t, .journal_only = true};
+        const struct list_member m = {.key = t->account ^ x->account_salt, .target = t, .journal_only = true};
         if ((t->has_journal || t->domain_has_journal) &&
             bsearch(&m.key, x->mailboxes, n_targets, sizeof(m), compare_u64s) == NULL) {
             list_member_add(x, &m, served);
@@ -187,6 +188,9 @@ static enum err list_members_collect(struct list_expansion *x, struct slice serv
     const Pb__ReadResolveResult *r = x->answer;
     struct list_member m;
     bool failed = false;
+    if (recipient_fields_is_caught(r)) {
+        x->account_salt = queue_member_of(x->address);
+    }
     x->mailboxes =
         arena_calloc(x->arena, r->n_targets + r->n_nobody + r->n_forwarders + r->n_journal_addresses, sizeof(m));
     x->remotes = arena_calloc(x->arena, r->n_targets, sizeof(m));

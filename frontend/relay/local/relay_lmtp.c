@@ -1,6 +1,7 @@
 #include "frontend/relay/local/relay_lmtp.h"
 
 #include "frontend/backend/delimiters.h"
+#include "frontend/backend/recipient_fields.h"
 #include "frontend/mail/screen/forgery.h"
 #include "frontend/mail/source_envelope.h"
 #include "frontend/relay/client/relay_client.h"
@@ -51,6 +52,20 @@ static void set_reverse_path(struct lmtp_delivery *d, bool null)
     d->delivery.message = relay_parcel_message(d->parcel);
     d->delivery.message.info = &d->envelope.info;
     d->delivery.message.rcpts = d->envelope.rcpts;
+}
+
+/* The source sees only the account's name in RCPT, so a caught address goes into the header. */
+static enum err add_original_to(struct lmtp_delivery *d)
+{
+    struct relay_parcel *p = d->parcel;
+    ProtobufCBinaryData *prefix = &d->envelope.info.prefix;
+    const char *address;
+    TRY(recipient_fields_original_to(p->work->parcel->rcpts[0]->address, "", &p->arena, &address));
+    char *fields =
+        arena_printf(&p->arena, "%.*sX-Original-To: %s\r\n", (int)prefix->len, (const char *)prefix->data, address);
+    TRY_ALLOC(fields);
+    *prefix = (ProtobufCBinaryData){.len = strlen(fields), .data = (uint8_t *)fields};
+    return OK;
 }
 
 /* --- the callbacks of the SMTP client --- */
@@ -181,6 +196,9 @@ static enum err lmtp_attempt(struct lmtp_delivery *d, const char *user, const ch
                                                 .start_tls = lmtp_start_tls,
                                                 .user = d};
     TRY(source_envelope_init(&d->envelope, p->work->message, user, detail, &p->arena));
+    if (p->caught) {
+        TRY(add_original_to(d));
+    }
     const Pb__QueueMessage *m = p->work->message;
     set_reverse_path(d, forgery_is_aligned(m->unproven_authors, mail_address_domain(m->reverse_path)));
     d->session->config = &config;

@@ -2,6 +2,7 @@
 
 #include "frontend/backend/backend_caches.h"
 #include "frontend/backend/folders.h"
+#include "frontend/backend/recipient_fields.h"
 #include "frontend/relay/local/relay_lmtp.h"
 #include "frontend/relay/sending/relay_backoff.h"
 #include "frontend/relay/sending/relay_scheduler.h"
@@ -65,6 +66,7 @@ static enum err find_detail(struct source_delivery *d)
             t = found->targets[i];
         }
     }
+    p->caught = e == OK && recipient_fields_is_caught(found);
     p->detail = "";
     if (t != NULL) {
         p->detail = arena_printf(&p->arena, "%c%s", detail_delimiter_or_usual(t->delimiter), t->detail);

@@ -25,6 +25,7 @@ struct relay_parcel {
     const char *account_name;
     const char *detail;   /* with its delimiter; "": none */
     bool detail_by_alias; /* an alias has passed it on */
+    bool caught;          /* A catch-all has accepted the recipient's address. */
 
     /* Mail for another server */
     struct relay_sender *sender;

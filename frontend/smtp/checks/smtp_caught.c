@@ -1,5 +1,6 @@
 #include "frontend/smtp/checks/smtp_caught.h"
 
+#include "frontend/backend/recipient_fields.h"
 #include "proto/base/scope.h"
 
 #define CAUGHT_ARENA_BYTES (256 * 1024)
@@ -61,7 +62,7 @@ static enum err check_served_here(struct smtp_session *s, struct smtp_target *t)
 enum err smtp_caught_check(struct smtp_session *s, const char *address, const Pb__ReadResolveResult *to)
 {
     struct smtp_envelope *e = &s->envelope;
-    const bool caught = smtp_envelope_is_caught(to);
+    const bool caught = recipient_fields_is_caught(to);
     if (!caught && !has_caught_rcpt(e)) {
         return OK;
     }
@@ -70,6 +71,22 @@ enum err smtp_caught_check(struct smtp_session *s, const char *address, const Pb
         if (t != NULL && (caught || is_account_caught(e, t->account.v))) {
             TRY(check_served_here(s, t));
         }
+    }
+    return OK;
+}
+
+enum err smtp_caught_check_again(struct smtp_session *s)
+{
+    struct smtp_envelope *e = &s->envelope;
+    for (struct smtp_target *t = e->targets; t < e->targets + e->n_targets; t++) {
+        if (!t->served_here) {
+            continue;
+        }
+        const enum err err = check_served_here(s, t);
+        if (err == ERR_LIMIT) {
+            return ERR_LOCKED;
+        }
+        TRY(err);
     }
     return OK;
 }

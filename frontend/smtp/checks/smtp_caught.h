@@ -8,3 +8,5 @@
 /* Checks a RCPT before it is added to the envelope. ERR_LIMIT: it needs a transaction of its own. Other errors are
  * those of storage. */
 MUST_CHECK enum err smtp_caught_check(struct smtp_session *s, const char *address, const Pb__ReadResolveResult *to);
+/* Repeats the checks before the commit. ERR_LOCKED: an account has become remote or frozen since. */
+MUST_CHECK enum err smtp_caught_check_again(struct smtp_session *s);

@@ -122,11 +122,16 @@ static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t,
                             .has_vacation = t->has_vacation};
     const char *mailbox = e->detail_folders && t->detail_folder != NULL ? t->detail_folder : "";
     if (find_target(e, n.commit_shard, n.account, mailbox, out)) {
-        if (route < e->targets[*out].route) { /* The sender may have meant the earlier address to stay blind. */
+        e->targets[*out].several_rcpts |= !slice_ieq_str(slice_str(r->address), e->targets[*out].address) ||
+                                          (r->catch_all && r->lmtp_orcpt[0] != '\0');
+        /* The sender may have meant the earlier address to stay blind. A queued copy shows `address`, so that changes
+         * too. */
+        if (route < e->targets[*out].route) {
+            TRY(smtp_envelope_charge(e, strlen(r->address)));
             e->targets[*out].route = route;
+            e->targets[*out].address = r->address;
             TRY(smtp_envelope_choose_fields(e, r, t, &e->targets[*out]));
         }
-        e->targets[*out].several_rcpts |= !slice_ieq_str(slice_str(r->address), e->targets[*out].address);
         e->targets[*out].may_wait = e->targets[*out].may_wait && may_wait;
         return smtp_envelope_merge_dsn(e, &e->targets[*out].dsn, r);
     }
@@ -333,16 +338,6 @@ static enum err rcpt_leave_to_relay(struct smtp_envelope *e, struct smtp_rcpt *r
     return smtp_envelope_add_list_remote(e, r, name);
 }
 
-bool smtp_envelope_is_caught(const Pb__ReadResolveResult *to)
-{
-    for (size_t i = 0; i < to->n_aliases; i++) {
-        if (to->aliases[i][0] == '@') {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* list_name is NULL unless a relay is to expand the address. */
 static enum err add_rcpt(struct smtp_envelope *e, const char *address, const char *list_name,
                          const struct smtp_rcpt_options *options, const Pb__ReadResolveResult *to)
@@ -356,7 +351,7 @@ static enum err add_rcpt(struct smtp_envelope *e, const char *address, const cha
     }
     r.lmtp_orcpt = e->per_rcpt && options->given_orcpt.n > 0 ? arena_slice_str(e->arena, options->given_orcpt) : "";
     TRY_ALLOC(r.lmtp_orcpt);
-    r.catch_all = smtp_envelope_is_caught(to);
+    r.catch_all = recipient_fields_is_caught(to);
     if (list_name != NULL) {
         TRY(rcpt_leave_to_relay(e, &r, list_name));
     } else {

@@ -65,6 +65,7 @@ struct smtp_target {
     char *alias;           /* that names the account, "" without */
     bool first;            /* of its shard at its commit shard: targets elsewhere share one handoff row a shard */
     bool several_rcpts;    /* Another RCPT than that of `address` leads here too. */
+    bool stands_in;        /* Only the forward of a catch-all's user leads here, so it sees the caught addresses. */
     bool long_fields;      /* Its X-Original-To may be too long for a row of storage. */
     bool served_here;      /* smtp_caught_check has found that the account is neither remote nor frozen. */
     bool may_wait;         /* if its mailbox is full, storage may keep the copy, as others of its alias get the mail */
@@ -249,9 +250,6 @@ MUST_CHECK enum err smtp_envelope_fill(const struct smtp_envelope *e, uint32_t c
 /* Spreads a DELIVER's outcome over the commit shard's targets. result may be NULL: all have `status`. */
 void smtp_envelope_settle(struct smtp_envelope *e, uint32_t commit_shard, enum err status,
                           const Pb__OpDeliverResult *result);
-
-/* Whether a catch-all has accepted the address of this answer. */
-bool smtp_envelope_is_caught(const Pb__ReadResolveResult *to);
 
 /* The worst outcome of a RCPT's targets: a refusal that asks for another try wins over a final one, any refusal over
  * OK. Of an alias that has reached somebody a full mailbox is none: another try would double the mail of the others. */

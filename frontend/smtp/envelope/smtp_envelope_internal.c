@@ -100,7 +100,7 @@ enum smtp_route smtp_envelope_route(const Pb__ReadResolveResult *to, const Pb__R
 struct recipient_fields smtp_envelope_fields_of(const struct smtp_envelope *e, const struct smtp_target *t)
 {
     struct recipient_fields fields = t->fields;
-    if ((e->n_lists > 0 || t->several_rcpts) && t->route > SMTP_ROUTE_ALIAS) {
+    if ((e->n_lists > 0 || t->several_rcpts) && t->route > SMTP_ROUTE_ALIAS && !t->stands_in) {
         fields.original_to = own_address(fields, t->name);
     }
     return fields;

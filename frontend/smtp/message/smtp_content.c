@@ -5,6 +5,7 @@
 #include "frontend/mail/screen/forgery.h"
 #include "frontend/mail/submit_downgrade.h"
 #include "frontend/net/fiber.h"
+#include "frontend/smtp/checks/smtp_caught.h"
 #include "frontend/smtp/checks/smtp_journal.h"
 #include "frontend/smtp/checks/smtp_lookup.h"
 #include "frontend/smtp/checks/smtp_sender.h"
@@ -609,6 +610,7 @@ static enum err sign_and_commit(struct smtp_content *c)
         TRY(add_forward_id(c));
     }
     TRY(submit_content_end(&c->outgoing));
+    TRY(smtp_caught_check_again(c->session));
     TRY(smtp_paths_list_caught(&c->session->envelope));
     if (backend_has(c->session->cfg->backend, FEATURE_TRACE)) { /* without memory the mail is not traced */
         c->session->envelope.message_id =

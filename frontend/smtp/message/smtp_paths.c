@@ -66,7 +66,26 @@ static const struct smtp_reach *find_reach(const struct smtp_envelope *e, const 
 static bool is_address_of(const struct smtp_envelope *e, const struct smtp_rcpt *r, const struct smtp_target *t)
 {
     const struct smtp_reach *reach = find_reach(e, r, t);
-    return reach != NULL && reach->route <= SMTP_ROUTE_ALIAS;
+    return reach != NULL && (reach->route <= SMTP_ROUTE_ALIAS || t->stands_in);
+}
+
+/* Whether the target gets the message only because the user of one catch-all forwards to it. */
+static bool stands_in_for_catch_all(const struct smtp_envelope *e, const struct smtp_target *t)
+{
+    const char *domain = NULL;
+    if (!t->several_rcpts || t->route <= SMTP_ROUTE_ALIAS || e->n_lists > 0) {
+        return false;
+    }
+    for (const struct smtp_rcpt *r = e->rcpts; r < e->rcpts + e->n_rcpts; r++) {
+        if (find_reach(e, r, t) == NULL) {
+            continue;
+        }
+        if (!r->catch_all || (domain != NULL && strcmp(domain, r->domain) != 0)) {
+            return false;
+        }
+        domain = r->domain;
+    }
+    return domain != NULL;
 }
 
 static bool is_caught(const struct smtp_envelope *e, const struct smtp_target *t)
@@ -135,6 +154,7 @@ enum err smtp_paths_find_long_lists(struct smtp_envelope *e)
     size_t request_bytes = e->bytes;
     for (struct smtp_target *t = e->targets; t < e->targets + e->n_targets; t++) {
         size_t bytes;
+        t->stands_in = stands_in_for_catch_all(e, t);
         if (!has_list(e, t)) {
             continue;
         }
