@@ -14,4 +14,4 @@ foreach(test manifests upgrade chart platform mistakes backup mx components list
   set_tests_properties(kubernetes_${test} PROPERTIES LABELS full TIMEOUT 600 SKIP_RETURN_CODE 77
     ENVIRONMENT "PB_BIN=$<TARGET_FILE:pillarbox>;PB_NPM_KUBERNETES=${PB_NPM_KUBERNETES};PB_HELM=${PB_HELM}")
 endforeach()
-set_tests_properties(kubernetes_platform kubernetes_backup kubernetes_mx PROPERTIES LABELS long TIMEOUT 1200)
+set_tests_properties(kubernetes_platform kubernetes_mistakes kubernetes_backup kubernetes_mx PROPERTIES LABELS long TIMEOUT 1200)

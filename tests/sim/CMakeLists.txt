@@ -51,6 +51,7 @@ if(PB_SANITIZE STREQUAL "address" AND NOT PB_FUZZ)
   set_tests_properties(sim_cluster_all PROPERTIES TIMEOUT 1200)
   pb_sim_short(replication 54)
   pb_sim_short(autoexpunge 4)
+  set_tests_properties(sim_restore PROPERTIES LABELS long TIMEOUT 1200)
 endif()
 
 if(NOT PB_FUZZ AND NOT PB_SANITIZE)
