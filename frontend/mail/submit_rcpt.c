@@ -1,6 +1,7 @@
 #include "frontend/mail/submit_rcpt.h"
 
 #include "frontend/backend/backend_caches.h"
+#include "frontend/backend/recipient_fields.h"
 #include "frontend/backend/resolve_pending.h"
 #include "frontend/mail/forward_owner.h"
 #include "frontend/mail/journals.h"
@@ -136,12 +137,21 @@ static enum err rcpt_of_account(struct backend *b, const Pb__ResolvedTarget *t, 
     return OK;
 }
 
+static bool rcpts_have(const struct submit_rcpts *list, const struct submit_rcpt *r)
+{
+    for (const struct submit_rcpt *other = list->all; other < list->all + list->n; other++) {
+        if (slice_ieq_str(slice_str(r->address), other->address) &&
+            (!(r->caught || other->caught) || slice_ieq_str(slice_str(r->orcpt), other->orcpt))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static enum err rcpts_append(struct submit_rcpts *list, struct submit_rcpt r, const struct submit_address *to)
 {
-    for (size_t i = 0; i < list->n; i++) {
-        if (slice_ieq_str(slice_str(r.address), list->all[i].address)) {
-            return OK;
-        }
+    if (rcpts_have(list, &r)) {
+        return OK;
     }
     if (list->n == SUBMIT_RCPTS_MAX) {
         return ERR_LIMIT;
@@ -165,13 +175,14 @@ static enum err rcpts_add_remote(struct submit_rcpts *list, const char *address,
 }
 
 static enum err rcpts_add_target(struct submit_rcpts *list, struct backend *b, const Pb__ResolvedTarget *t,
-                                 const struct submit_address *to, struct arena *arena)
+                                 const struct submit_address *to, bool caught, struct arena *arena)
 {
     struct submit_rcpt r;
     if (t->account == 0) {
         return rcpts_add_remote(list, t->remote_address, to, arena);
     }
     TRY(rcpt_of_account(b, t, arena, &r));
+    r.caught = caught;
     if (!slice_ieq_str(slice_str(r.address), to->address)) { /* The relay takes X-Original-To from ORCPT. */
         TRY(orcpt_of_address(arena, to->address, &r.orcpt));
     }
@@ -258,12 +269,13 @@ static enum err rcpts_add_targets(struct submit_rcpts *list, struct backend *b, 
                                   struct arena *arena)
 {
     const bool only_local = to->automatic && !to->may_leave && count_local(r) > 0;
+    const bool caught = recipient_fields_is_caught(named);
     struct local_count count = {.cfg = to->counts_local, .sender = to->originator, .domain = named->domain};
     for (size_t i = 0; i < r->n_targets; i++) {
         const Pb__ResolvedTarget *t = r->targets[i];
         const size_t next = list->n;
         if (!only_local || t->account != 0) {
-            TRY(rcpts_add_target(list, b, t, to, arena));
+            TRY(rcpts_add_target(list, b, t, to, caught, arena));
         }
         if (list->n > next && t->account != 0 && backend_has(b, FEATURE_PRIVATE_FORWARDS)) {
             list->all[next].owner = forward_owner_of_mailbox(r, t);

@@ -35,6 +35,7 @@ struct submit_rcpt {
     bool originator_is_sender; /* the script's owner wants the notices */
     bool local;                /* one of our users, whose scripts run when a relay delivers it */
     bool list;                 /* With `local`: the address is a large list, which a relay expands. */
+    bool caught;               /* With `local`: a catch-all leads here, so each ORCPT gets a copy. */
     uint64_t account;          /* The account of a local recipient that submit_rcpts_add has found. */
     struct submit_owner owner;
     char *alias;           /* The alias or forward that names a recipient at another server. It may be NULL or empty. */

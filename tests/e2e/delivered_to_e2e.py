@@ -108,7 +108,7 @@ class Addresses(LocalCase):
         return desk, [f"emil@{domain}", f"fritz@{domain}"]
 
     def test_the_deputy_of_a_catch_all_sees_its_addresses(self):
-        (desk, caught), deputy = self.catch_all("absent.test"), self.user("deputy")
+        (desk, caught), deputy = self.catch_all("absent.test"), self.user("stands-in")
         self.server.ctl("alias", "add", "--forward", desk, deputy)
         self.smtp().sendmail(STRANGER, caught, TEXT)
         self.check(deputy, ", ".join(caught))

@@ -232,7 +232,7 @@ class Passing(SourceCase):
         self.assertCountEqual([email.message_from_bytes(self.body_of(client, uid))["X-Original-To"] for uid in self.uids(client)], addresses)
 
     def test_the_source_learns_a_caught_address_and_a_freeze_defers_several(self) -> None:
-        user = self.remote_user("cleo")
+        user = self.remote_user("catcher")
         self.server.ctl("domain", "add", "rest.test", "--no-dkim")
         self.server.ctl("alias", "add", "@rest.test", user)
         self.smtp().sendmail(STRANGER, ["emil@rest.test", self.new_user("beside")], f"From: {STRANGER}\r\n\r\n")
