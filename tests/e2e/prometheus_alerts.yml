@@ -107,6 +107,15 @@ tests:
       - {eval_time: 14m, exp_samples: [], expr: *firing}
       - {eval_time: 15m, exp_samples: [{labels: '{alertname="PillarboxNoStoragePod"}', value: 1}], expr: *firing}
 
+  - name: a suspended token is used, and not one that was used long ago
+    interval: 1m
+    input_series:
+      - {series: 'pillarbox_api_token_suspended_total{job="pillarbox", instance="a"}', values: 0x3 1x3}
+      - {series: 'pillarbox_api_token_suspended_total{job="pillarbox", instance="b"}', values: 5x7}
+    promql_expr_test:
+      - {eval_time: 3m, exp_samples: [], expr: *firing}
+      - {eval_time: 5m, exp_samples: [{labels: '{alertname="PillarboxTokenSuspended", instance="a"}', value: 1}], expr: *firing}
+
   - name: the API server is silent, and not for its restart
     interval: 1m
     input_series:

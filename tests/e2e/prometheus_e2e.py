@@ -28,6 +28,7 @@ ONLY_WITH_CLUSTER_TLS = {"pillarbox_cluster_certificate_expiry_timestamp_seconds
 ONLY_IN_KUBERNETES = {"pillarbox_kubernetes_api_up", "pillarbox_nodes_scaled_away", "pillarbox_node_stop_delayed"}
 ONLY_WITH_AN_ARCHIVE = {"pillarbox_archive_owner_in_doubt", "pillarbox_archive_wrong_buckets",
                         "pillarbox_archive_unreachable", "pillarbox_archive_unclaimed", "pillarbox_archive_failures_total"}
+ONLY_WITH_THE_API = {"pillarbox_api_token_suspended_total"}
 METRIC = re.compile(r"\b(?:pillarbox|process)_\w+")
 
 
@@ -88,7 +89,7 @@ class Scraped(machine.PageCase):
         self.assertEqual([values(panels[title][0]) for title in ("Processes down", "Peers down", "Shards without a leader")], [[0]] * 3)
         self.assertAlmostEqual(values(panels["Next certificate expires in"][0])[0], 30 * 86400, delta=600)
 
-        absent = ONLY_IN_TROUBLE | ONLY_IN_KUBERNETES | ONLY_WITH_AN_ARCHIVE
+        absent = ONLY_IN_TROUBLE | ONLY_IN_KUBERNETES | ONLY_WITH_AN_ARCHIVE | ONLY_WITH_THE_API
         self.assertEqual({name for name in METRIC.findall(read(RULES)) if not values(name)} - absent - ONLY_WITH_CLUSTER_TLS, set())
         self.assertLessEqual(absent, set(re.findall(r"^# TYPE (\w+)", sh("pillarbox metrics"), re.M)))
         eventually(lambda: all(rule["health"] == "ok" for rule in rules()), "an evaluation of each rule")
