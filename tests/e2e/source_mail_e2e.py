@@ -247,15 +247,17 @@ class Passing(SourceCase):
         self.assertEqual(client.data(f"From: {STRANGER}\r\n\r\n")[0], 451)
 
     def test_a_queued_copy_does_not_name_a_blind_forwarder(self) -> None:
-        user, hidden = self.remote_user("nina"), self.new_user("hidden")
+        user, hidden, named = self.remote_user("nina"), self.new_user("hidden"), self.new_user("named")
         self.server.ctl("account", "switch", user)
-        self.server.ctl("alias", "add", "--forward", hidden, user)
+        for forwarder in hidden, named:
+            self.server.ctl("alias", "add", "--forward", forwarder, user)
         self.server.ctl("account", "switch", user, "--hold")
-        self.smtp().sendmail(STRANGER, [hidden, user], f"From: {STRANGER}\r\n\r\n")
+        for other in user, named:
+            self.smtp().sendmail(STRANGER, [hidden, other], f"From: {STRANGER}\r\n\r\n")
         self.server.ctl("account", "switch", user)
         self.wait_queued([])
         client = self.imap(user, "INBOX")
-        self.assertEqual([b"hidden" in self.body_of(client, uid) for uid in self.uids(client)], [False])
+        self.assertEqual([b"hidden" in self.body_of(client, uid) for uid in self.uids(client)], [False, False])
 
     def test_the_mail_of_a_frozen_account_follows_it_back_to_the_source(self) -> None:
         user = self.remote_user("finn")

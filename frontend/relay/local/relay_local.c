@@ -184,6 +184,10 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
     /* A parcel without a domain has the address of the RCPT command, and an ORCPT that the sender chose. */
     const char *orcpt = work->parcel->domain[0] != '\0' ? work->parcel->rcpts[0]->orcpt : "";
     TRY(recipient_fields_choose(d->target, delivery.address, orcpt, d->arena, &delivery.fields));
+    if (d->parcel->by_forward) { /* The queue has only one of the forwarders, and that may be a blind recipient. */
+        const char *spelled = delivery.fields.delivered_to;
+        delivery.fields.original_to = spelled != NULL ? spelled : d->target->name;
+    }
     TRY(d->junk != PB__JUNK_CAUSE__JUNK_NONE ? find_junk_folder(d, &delivery) : find_detail_folder(d, &delivery));
     enum err e = script_deliver(d->parcel->relay->config.scripts, &delivery, mail, d->arena, &d->reason);
     if (e == ERR_PERM) {

@@ -51,6 +51,16 @@ static enum err read_remote(struct source_delivery *d, const char **out_source)
     return OK;
 }
 
+static bool reaches_only_by_forward(const Pb__ReadResolveResult *found, struct account_id account)
+{
+    for (size_t i = 0; i < found->n_targets; i++) {
+        if (found->targets[i]->account == account.v) {
+            return false;
+        }
+    }
+    return found->forwarded != NULL;
+}
+
 /* The accepted address may be an alias, which adds a detail of its own or hides the sender's. */
 static enum err find_detail(struct source_delivery *d)
 {
@@ -67,6 +77,7 @@ static enum err find_detail(struct source_delivery *d)
         }
     }
     p->caught = e == OK && recipient_fields_is_caught(found);
+    p->by_forward = e == OK && !p->caught && reaches_only_by_forward(found, d->account.id);
     p->detail = "";
     if (t != NULL) {
         p->detail = arena_printf(&p->arena, "%c%s", detail_delimiter_or_usual(t->delimiter), t->detail);

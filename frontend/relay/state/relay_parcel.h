@@ -26,6 +26,7 @@ struct relay_parcel {
     const char *detail;   /* with its delimiter; "": none */
     bool detail_by_alias; /* an alias has passed it on */
     bool caught;          /* A catch-all has accepted the recipient's address. */
+    bool by_forward;      /* The address reaches the account only through another user's forward. */
 
     /* Mail for another server */
     struct relay_sender *sender;
