@@ -158,7 +158,7 @@ class HostElsewhere(Case):
         rewritten = self.left_for("contact@far.test").sender
         self.assertRegex(rewritten, "^SRS0=.*@mail.provider.test$")
         self.send("bounce", rewritten, sender="", author="mailer-daemon@far.test")
-        self.copy_for(PROVEN, "bounce")
+        self.assertIn(b"Action: failed", self.left_for(PROVEN).data)
         for wrong in rewritten.replace("=sender@", "=other@"), rewritten.replace("mail.provider.test", "far.test"):
             self.assertRegex(transact(self.smtp(), "", [wrong], b"\r\n"), "^550 ")
 
