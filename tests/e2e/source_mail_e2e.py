@@ -222,7 +222,7 @@ class Passing(SourceCase):
         self.server.ctl("account", "switch", user, "--hold")
         self.server.ctl("domain", "add", "caught.test", "--no-dkim")
         self.server.ctl("alias", "add", "@caught.test", user)
-        addresses = [user, "emil@caught.test", "fritz@caught.test"]
+        addresses = ["emil@caught.test", user, "fritz@caught.test"]
         for first in range(len(addresses)):
             refused = self.smtp().sendmail(STRANGER, addresses[first:], f"From: {STRANGER}\r\nSubject: caught\r\n\r\n")
             self.assertEqual({address: code for address, (code, _) in refused.items()}, dict.fromkeys(addresses[first + 1:], 452))

@@ -164,6 +164,18 @@ class ReturnAddresses(SendingCase):
         self.send("", [self.forward("omitted@outside.test").sender], b"From: postmaster@private.test\r\n\r\nsecret@private.test is unknown\r\n")
         self.assertNotRegex(self.left_for("omitted@outside.test").data, rb"secret|private\.test")
 
+    def test_a_late_bounce_may_return_a_quoted_printable_header(self) -> None:
+        forwarded = self.forward("printable@outside.test")
+        text = LATE_BOUNCES[0][0].replace("message/rfc822", "text/rfc822-headers\r\nContent-Transfer-Encoding: quoted-printable")
+        encoded = forwarded.data.replace(b"=", b"=3D").replace(b"a letter", b"a=20letter")
+        self.send("", [forwarded.sender], text.encode() + encoded + b"--b--\r\n")
+        self.check_late(self.left_for("printable@outside.test").data, (f"f{self.forwards}@example.test", "failed", "5.2.2"))
+
+    def test_a_status_code_in_the_returned_message_is_ignored(self) -> None:
+        forwarded = self.forward("coded@outside.test")
+        self.send("", [forwarded.sender], b"From: MAILER-DAEMON@private.test\r\n\r\nIt failed.\r\n\r\n" + forwarded.data + b"See 5.2.2 there.\r\n")
+        self.assertNotIn(b"5.2.2", self.left_for("coded@outside.test").data)
+
     def test_a_late_bounce_in_an_unknown_form_is_replaced_and_a_reply_is_not(self) -> None:
         text = b"secret@private.test is unknown\r\n"
         for n, octets in enumerate((b"From: MAILER-DAEMON@private.test\r\nContent-Transfer-Encoding: base64\r\n\r\n" + base64.b64encode(text) + b"\r\n",
