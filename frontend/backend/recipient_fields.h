@@ -16,7 +16,7 @@ struct recipient_fields {
  * becomes X-Original-To. The results are allocated in the arena. Fails with ERR_NOMEM or ERR_LIMIT. */
 MUST_CHECK enum err recipient_fields_choose(const Pb__ResolvedTarget *t, const char *address, const char *orcpt,
                                             struct arena *arena, struct recipient_fields *out);
-/* Whether a catch-all has accepted the address of this answer. Its owner needs to learn each such address. */
+/* Returns whether the resolved address has matched a catch-all alias. */
 bool recipient_fields_is_caught(const Pb__ReadResolveResult *to);
 /* Returns only the address for X-Original-To. Fails with ERR_NOMEM. */
 MUST_CHECK enum err recipient_fields_original_to(const char *address, const char *orcpt, struct arena *arena,

@@ -23,8 +23,8 @@ MUST_CHECK enum err shares_guest_renamed(struct backend *b, const struct account
 /* One of shares_owners has answered ReadMailboxes with ERR_NOTFOUND: drops its pointers if they lead to nothing. */
 void shares_prune(struct backend *b, const struct account_ref *owner, struct arena *arena);
 
-/* ERR_LIMIT: the guest has SHARE_POINTERS_MAX owners, and this one is not among them. `owner` is 0 for an account that
- * does not exist yet. */
+/* Checks that `owner` can share with the guest. Fails with ERR_LIMIT if SHARE_POINTERS_MAX other owners already do.
+ * `owner` is 0 for an account that does not exist yet. */
 MUST_CHECK enum err shares_room_check(struct backend *b, const struct account_ref *guest, struct account_id owner);
 
 /* --- anyone --- */

@@ -35,8 +35,9 @@ struct submit_rcpt {
     bool originator_is_sender; /* the script's owner wants the notices */
     bool local;                /* one of our users, whose scripts run when a relay delivers it */
     bool list;                 /* With `local`: the address is a large list, which a relay expands. */
-    bool caught;               /* With `local`: a catch-all leads here, so each ORCPT gets a copy. */
-    uint64_t account;          /* The account of a local recipient that submit_rcpts_add has found. */
+    /* The local recipient was reached through a catch-all, and gets a copy for each original address. */
+    bool caught;
+    uint64_t account; /* The account of a local recipient that submit_rcpts_add has found. */
     struct submit_owner owner;
     char *alias;           /* The alias or forward that names a recipient at another server. It may be NULL or empty. */
     uint64_t alias_tenant; /* The tenant of `alias` if the row must record it, or 0. submit_add sets it. */

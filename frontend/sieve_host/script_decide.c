@@ -456,7 +456,9 @@ static enum err decide_with_scripts(struct deciding *d)
     if (e == ERR_NOTFOUND || (e == OK && d->job.n_scripts == 0 && !has_long_fields)) {
         return OK;
     }
-    if (e == ERR_LOCKED && !has_long_fields) { /* The queue cannot carry those fields. */
+    /* Mail for a remote or frozen account is queued without running scripts. The queue cannot store a long
+     * X-Original-To, so a message that needs one fails with ERR_LOCKED. */
+    if (e == ERR_LOCKED && !has_long_fields) {
         d->decision = (struct script_decision){.unfiltered = true, .stores = true};
         return OK;
     }

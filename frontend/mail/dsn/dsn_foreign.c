@@ -167,7 +167,7 @@ static bool is_from_daemon(struct slice header)
            has_word(from, "postmaster@") || !has_word(from, "@");
 }
 
-/* These are the marks of automatic replies from programs that do not write Auto-Submitted. */
+/* Returns whether the header looks like an automatic reply, although it has no Auto-Submitted field. */
 static bool is_plain_reply(struct slice header)
 {
     static const char *const subjects[] = {"Re:", "AW:", "Auto", "Out of", "Away", "Vacation"};
@@ -273,7 +273,7 @@ static bool list_has_address(struct slice list, struct slice address)
            (end == list.n || !mail_local_octet_is_plain(list.p[end]));
 }
 
-/* Whether this is the value of the Received field that `hostname` wrote when a user submitted the message. */
+/* Returns whether a Received field records an authenticated submission to `hostname`. */
 static bool is_submission(struct slice received, const char *hostname)
 {
     struct slice rest = slice_sub(received, word_find(received, slice_str(hostname)) + strlen(hostname), received.n);
@@ -291,7 +291,9 @@ size_t dsn_foreign_recipients(struct slice returned, const char *hostname, struc
     const struct slice cc = paragraph_value(returned, "Cc");
     struct slice name, value, line;
     size_t n = 0;
-    bool submitted = false; /* The fields below are from an earlier delivery of a message that a user has resent. */
+    /* The search stops at the submission's Received field. Older fields belong to an earlier delivery of a resent
+     * message. */
+    bool submitted = false;
     for (int searches = 0; !submitted && msg_header_next(&returned, &name, &value, &line);) {
         submitted = slice_ieq_str(name, "Received") && is_submission(value, hostname);
         const struct slice address = trace_recipient(name, value);

@@ -17,8 +17,8 @@ struct dsn_foreign {
     enum msg_encoding encoding; /* The transfer encoding of `returned`. */
 };
 
-/* `text` is the beginning of a message that may be a bounce. Returns false only for a read receipt, a report of abuse
- * or an automatic reply, because a bounce in an unknown form would reveal the target. */
+/* Parses the beginning of a bounce. Returns false if the message is a read receipt, an abuse report or an automatic
+ * reply. Anything else counts as a bounce, because passing it on unchanged could reveal a forward's target. */
 bool dsn_foreign_read(struct slice text, struct dsn_foreign *out);
 
 /* Finds the recipient addresses that the trace fields of a returned header name, and returns their number. The earliest

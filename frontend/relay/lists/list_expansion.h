@@ -44,7 +44,8 @@ struct list_expansion {
     struct submit submit; /* Each step begins with a copy of this. */
 
     const Pb__ReadResolveResult *answer;
-    /* It is mixed into the keys of accounts, so that a catch-all's user gets a copy for each address. Otherwise 0. */
+    /* A hash of the list's address if that matches a catch-all, and otherwise 0. Members' keys include it, so that a
+     * member gets a separate copy for each address of the catch-all. */
     uint64_t account_salt;
     struct list_member *mailboxes, *remotes; /* `mailboxes` also has the members with a failure. */
     size_t n_mailboxes, n_remotes;

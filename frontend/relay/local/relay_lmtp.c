@@ -54,7 +54,8 @@ static void set_reverse_path(struct lmtp_delivery *d, bool null)
     d->delivery.message.rcpts = d->envelope.rcpts;
 }
 
-/* The source sees only the account's name in RCPT, so a caught address goes into the header. */
+/* Adds X-Original-To with the address that a catch-all has accepted. The old server would not learn it otherwise,
+ * because RCPT names only the account. */
 static enum err add_original_to(struct lmtp_delivery *d)
 {
     struct relay_parcel *p = d->parcel;

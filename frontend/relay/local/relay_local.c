@@ -184,7 +184,8 @@ static enum err deliver_spooled(struct local_delivery *d, struct spooled_message
     /* A parcel without a domain has the address of the RCPT command, and an ORCPT that the sender chose. */
     const char *orcpt = work->parcel->domain[0] != '\0' ? work->parcel->rcpts[0]->orcpt : "";
     TRY(recipient_fields_choose(d->target, delivery.address, orcpt, d->arena, &delivery.fields));
-    if (d->parcel->by_forward) { /* The queue has only one of the forwarders, and that may be a blind recipient. */
+    /* The forwarding user may have been a Bcc recipient, so X-Original-To names the account itself. */
+    if (d->parcel->by_forward) {
         const char *spelled = delivery.fields.delivered_to;
         delivery.fields.original_to = spelled != NULL ? spelled : d->target->name;
     }

@@ -27,7 +27,8 @@ static bool is_account_caught(const struct smtp_envelope *e, uint64_t account)
     return false;
 }
 
-/* Returns the account's target if another address has led there and the account's state is not known yet. */
+/* Returns the account's target if it was added for a different address and `served_here` is not set yet. Otherwise
+ * returns NULL. */
 static struct smtp_target *find_unchecked_target(struct smtp_envelope *e, uint64_t account, const char *address)
 {
     for (struct smtp_target *t = e->targets; t < e->targets + e->n_targets; t++) {

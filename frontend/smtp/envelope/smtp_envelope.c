@@ -124,8 +124,8 @@ static enum err add_target(struct smtp_envelope *e, const Pb__ResolvedTarget *t,
     if (find_target(e, n.commit_shard, n.account, mailbox, out)) {
         e->targets[*out].several_rcpts |= !slice_ieq_str(slice_str(r->address), e->targets[*out].address) ||
                                           (r->catch_all && r->lmtp_orcpt[0] != '\0');
-        /* The sender may have meant the earlier address to stay blind. A queued copy shows `address`, so that changes
-         * too. */
+        /* Prefer the more direct address, because the earlier one may be a Bcc recipient's. A queued copy takes its
+         * X-Original-To from `address`, so replace that too. */
         if (route < e->targets[*out].route) {
             TRY(smtp_envelope_charge(e, strlen(r->address)));
             e->targets[*out].route = route;

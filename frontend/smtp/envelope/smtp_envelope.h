@@ -65,21 +65,22 @@ struct smtp_target {
     char *alias;           /* that names the account, "" without */
     bool first;            /* of its shard at its commit shard: targets elsewhere share one handoff row a shard */
     bool several_rcpts;    /* Another RCPT than that of `address` leads here too. */
-    bool stands_in;        /* Only the forward of a catch-all's user leads here, so it sees the caught addresses. */
-    bool long_fields;      /* Its X-Original-To may be too long for a row of storage. */
-    bool served_here;      /* smtp_caught_check has found that the account is neither remote nor frozen. */
-    bool may_wait;         /* if its mailbox is full, storage may keep the copy, as others of its alias get the mail */
-    bool has_senders;      /* the account has lists of senders */
-    bool has_sieve;        /* it may have scripts */
-    bool has_vacation;     /* it may have a vacation reply */
-    Pb__JunkCause junk;    /* Why its copy goes to Junk. JUNK_NONE: it does not. */
-    bool waits;            /* after delivery: storage keeps the copy */
-    bool queued;           /* after delivery: the account is remote or frozen, and the queue has the copy */
-    bool handed_off;       /* after delivery: a handoff has the copy, and may find the mailbox full */
-    bool full;             /* after delivery: the mailbox takes no more */
-    bool given_up;         /* after delivery: it was refused, and a notice says so */
-    bool logged;           /* the mail log has its line */
-    enum err status;       /* after delivery */
+    /* A catch-all's user forwards to this target, so its copy lists the catch-all's addresses. */
+    bool stands_in;
+    bool long_fields;   /* Its X-Original-To may be too long for a row of storage. */
+    bool served_here;   /* The account is known to be neither remote nor frozen. */
+    bool may_wait;      /* if its mailbox is full, storage may keep the copy, as others of its alias get the mail */
+    bool has_senders;   /* the account has lists of senders */
+    bool has_sieve;     /* it may have scripts */
+    bool has_vacation;  /* it may have a vacation reply */
+    Pb__JunkCause junk; /* Why its copy goes to Junk. JUNK_NONE: it does not. */
+    bool waits;         /* after delivery: storage keeps the copy */
+    bool queued;        /* after delivery: the account is remote or frozen, and the queue has the copy */
+    bool handed_off;    /* after delivery: a handoff has the copy, and may find the mailbox full */
+    bool full;          /* after delivery: the mailbox takes no more */
+    bool given_up;      /* after delivery: it was refused, and a notice says so */
+    bool logged;        /* the mail log has its line */
+    enum err status;    /* after delivery */
     struct script_decision *sieve; /* NULL: no script has run */
 };
 

@@ -69,7 +69,7 @@ static bool is_address_of(const struct smtp_envelope *e, const struct smtp_rcpt 
     return reach != NULL && (reach->route <= SMTP_ROUTE_ALIAS || t->stands_in);
 }
 
-/* Whether the target gets the message only because the user of one catch-all forwards to it. */
+/* Returns whether all RCPTs that reach the target match one catch-all, and reach the target only through a forward. */
 static bool stands_in_for_catch_all(const struct smtp_envelope *e, const struct smtp_target *t)
 {
     const char *domain = NULL;

@@ -11,8 +11,7 @@ void smtp_paths_find_in_header(struct smtp_envelope *e, struct slice header);
 /* A target that a catch-all leads to has all its addresses in X-Original-To. A short list is stored in the target's
  * row. A longer one needs a body that the other recipients do not share, and the scripts' machinery stores that. */
 
-/* Sets `stands_in`, and `long_fields` on the targets whose lists may not fit into their rows. Call this before the
- * data. ERR_NOMEM. */
+/* Sets each target's `stands_in` and `long_fields`. Call this before the message's data. Fails with ERR_NOMEM. */
 MUST_CHECK enum err smtp_paths_find_long_lists(struct smtp_envelope *e);
 /* Puts as much of each list as fits into its target's fields. Call this once, when the targets are final. ERR_NOMEM. */
 MUST_CHECK enum err smtp_paths_list_caught(struct smtp_envelope *e);

@@ -197,7 +197,8 @@ void smtp_sieve_end(const struct smtp_session *s)
     }
 }
 
-/* Each of these targets needs a pending delivery, which the scripts of other targets must not use up. */
+/* Counts the targets with `long_fields`. One pending delivery is reserved for each, so that other targets' scripts
+ * cannot use them all. */
 static size_t count_long_fields(const struct smtp_envelope *e)
 {
     size_t n = 0;
@@ -219,7 +220,7 @@ bool smtp_sieve_run(struct smtp_session *s, struct spooled_message *content, con
         if ((!t->has_sieve && !t->long_fields) || e->commit_shards[t->commit_shard].status != OK) {
             continue;
         }
-        if (t->long_fields && content->state == SPOOLED_CUT) { /* The fields cannot be added to such a header. */
+        if (t->long_fields && content->state == SPOOLED_CUT) { /* The header is too large to be edited. */
             smtp_envelope_settle(e, t->commit_shard, ERR_LIMIT, NULL);
             continue;
         }

@@ -33,11 +33,12 @@ void kept_copies_fini(struct kept_copies *c)
     buf_fini(&c->rows);
 }
 
-/* --- between the pages of a listing --- */
+/* --- cache of rows for the later pages of a listing --- */
 
 static struct {
     pthread_mutex_t lock;
-    struct kept_copies entries[PASSED_ON_MAX]; /* Only their buffers are used. An empty `source` marks a free entry. */
+    /* An entry uses only its `source` and `rows`. It is free if its `source` is empty. */
+    struct kept_copies entries[PASSED_ON_MAX];
     size_t next_victim;
 } passed_on = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
@@ -50,7 +51,7 @@ static void copies_swap(struct kept_copies *a, struct kept_copies *b)
     b->rows = was.rows;
 }
 
-/* Returns PASSED_ON_MAX if no entry has this source. The caller holds the lock. */
+/* Returns the index of the entry with this cache key, or PASSED_ON_MAX. The caller must hold the lock. */
 static size_t passed_on_find(struct slice source)
 {
     size_t i = 0;
@@ -87,7 +88,8 @@ static bool passed_on_take(struct kept_copies *c)
     return i < PASSED_ON_MAX;
 }
 
-/* An expunge, an undelete or a rename raises the account's MODSEQ, and expiry lowers the number of its kept rows. */
+/* Writes the cache key to `source`. The key has the filters, the account's MODSEQ and its number of kept rows, so an
+ * expunge, an undelete, a rename or an expiry changes it. */
 static enum err source_describe(struct verb *v, struct kept_copies *c)
 {
     const Pb__ReadKept *s = &c->selection;
@@ -102,7 +104,7 @@ static enum err source_describe(struct verb *v, struct kept_copies *c)
                       a->modseq, a->kept_messages, s->since_ms, s->until_ms, s->removed, s->name);
 }
 
-/* --- the rows that share an email --- */
+/* --- reading the kept rows whose email has several references --- */
 
 enum err kept_reference_get(const Pb__ReadKeptResult *page, size_t i, struct kept_reference *out)
 {

@@ -15,7 +15,7 @@ struct kept_copies {
     struct shard_id shard;
     Pb__ReadKept selection; /* Only the rows that it selects can restore a message. */
     bool is_read;
-    struct buf source; /* The selection and the state of the account when the rows were read. */
+    struct buf source; /* The cache key of `rows`, made from the filters and the account's state. */
     struct buf rows;
 };
 
@@ -31,8 +31,8 @@ struct kept_reference {
 /* It copies the account and the filters of `selection`, whose name must outlive `c`. */
 void kept_copies_init(struct kept_copies *c, struct shard_id shard, const Pb__ReadKept *selection);
 void kept_copies_fini(struct kept_copies *c);
-/* Leaves what was read to the request for the next page, which uses it if the account has not changed since. The
- * process keeps this for a few listings. */
+/* Moves the rows into a small cache of this process. The request for the next page reuses them if the account has not
+ * changed. */
 void kept_copies_pass_on(struct kept_copies *c);
 
 /* Takes row i from a page that was read with `with_references`. ERR_CORRUPT. */

@@ -96,7 +96,7 @@ static enum err members_find(struct verb *v, const char *team, struct verb_texts
 struct team_size {
     struct verb_targets grantees;
     size_t folders;
-    struct account_id id; /* 0: the team is new. */
+    struct account_id id; /* The team's account, or 0 if the team is new. */
     size_t other_rights;  /* Number of the rights of grantees who are not in the request. */
 };
 
@@ -290,7 +290,8 @@ static enum err member_add(struct verb *v, struct account_ref *team, const char 
     return verb_identity_grant(v, member, team->name);
 }
 
-/* Another request may have filled a member's room since the check, so that failure says how far the command came. */
+/* Adds the members one at a time. A concurrent request can still bring a member to a limit; the error then says that
+ * only the earlier members were added. */
 static enum err members_add(struct verb *v, struct account_ref *team, struct verb_texts members)
 {
     size_t revoked = 0;

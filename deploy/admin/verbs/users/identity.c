@@ -12,7 +12,7 @@
 #include "storage/mailbox/key.h"
 
 #define GRANTS_AT_ONCE_MAX 1000
-#define GRANT_FRAME_BYTES 4 /* The most that the tag and the lengths of one more grant add to a packed setting. */
+#define GRANT_FRAME_BYTES 4 /* The maximum protobuf overhead of one more grant in a setting. */
 
 const struct verb_param verb_identity_params[] = {
     {"user", PARAM_ADDRESS, PARAM_SUBJECT, "Email address of the user whose sender identities are changed."},

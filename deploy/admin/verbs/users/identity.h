@@ -21,7 +21,7 @@ MUST_CHECK enum err verb_identity_replace(struct verb *v, const char *address, c
 
 /* One grant of a user, whose name is as it is stored. Nothing is written if it is so already. */
 MUST_CHECK enum err verb_identity_grant(struct verb *v, const char *user, const char *address);
-/* ERR_LIMIT: verb_identity_grant would find no room for this address. */
+/* Fails with ERR_LIMIT if granting the address would make the user's sender identities too large. */
 MUST_CHECK enum err verb_identity_room_check(struct verb *v, const char *user, const char *address);
 /* Takes away the user's grants for all addresses that lead only to the account, and counts them. After a rename the
  * user has one for the old address too. */
