@@ -180,6 +180,7 @@ class ReturnAddresses(SendingCase):
         text = b"secret@private.test is unknown\r\n"
         for n, octets in enumerate((b"From: MAILER-DAEMON@private.test\r\nContent-Transfer-Encoding: base64\r\n\r\n" + base64.b64encode(text) + b"\r\n",
                                     b"From: noreply@private.test\r\nSubject: Undeliverable: a letter\r\n\r\n" + text,
+                                    b"From: noreply@private.test\r\nAuto-Submitted: auto-replied\r\nSubject: Undeliverable: a letter\r\n\r\n" + text,
                                     b"From: Mail Delivery Subsystem <>\r\nSubject: Re: a letter\r\n\r\n" + text)):
             self.send("", [self.forward(f"odd{n}@outside.test").sender], octets)
             self.assertNotRegex(self.left_for(f"odd{n}@outside.test").data, rb"secret|private\.test")

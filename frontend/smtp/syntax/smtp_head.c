@@ -118,7 +118,7 @@ static enum err head_put(struct smtp_head *h, struct slice s, struct buf *out)
         TRY(head_copy(&h->resent_from, s));
     } else if (h->kind == SMTP_HEAD_DELIVERED_TO || h->kind == SMTP_HEAD_TLS_REQUIRED ||
                h->kind == SMTP_HEAD_AUTO_SUBMITTED || h->kind == SMTP_HEAD_CONTENT_TYPE ||
-               h->kind == SMTP_HEAD_SIGNATURE) {
+               h->kind == SMTP_HEAD_SUBJECT || h->kind == SMTP_HEAD_SIGNATURE) {
         TRY(head_copy(&h->copy, s));
     }
     return head_write(h, s, out);
@@ -247,6 +247,8 @@ static void field_begin(struct smtp_head *h)
         h->is_report = true;
     } else if (h->sender != NULL) {
         h->kind = submitted_kind(name);
+    } else if (h->finds_report && slice_ieq_str(name, "Subject")) {
+        h->kind = SMTP_HEAD_SUBJECT;
     }
     h->in_stored_top = slice_ieq_str(name, "Return-Path") || slice_ieq_str(name, "X-Original-To");
 }
@@ -295,6 +297,18 @@ static enum err end_header(struct smtp_head *h, bool blank, struct buf *out)
     return OK;
 }
 
+/* Returns whether a subject begins like those of common servers' bounces. */
+static bool is_bounce_subject(struct slice subject)
+{
+    static const char *const starts[] = {"Undeliver", "Returned mail", "Delivery ", "Mail delivery", "Failure notice"};
+    for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++) {
+        if (slice_istarts_with(subject, starts[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void copy_evaluate(struct smtp_head *h)
 {
     struct slice field = buf_slice(&h->copy);
@@ -305,6 +319,8 @@ static void copy_evaluate(struct smtp_head *h)
         h->auto_submitted = h->auto_submitted || generated_is_auto_submitted(field);
     } else if (h->kind == SMTP_HEAD_CONTENT_TYPE) {
         h->is_report = h->is_report || slice_istarts_with(value, "multipart/report");
+    } else if (h->kind == SMTP_HEAD_SUBJECT) {
+        h->is_report = h->is_report || is_bounce_subject(value);
     } else if (h->kind == SMTP_HEAD_SIGNATURE) { /* A copy that was cut may lack a part of the list. */
         h->id_signed =
             h->id_signed || field.n == h->copy.limit_bytes || dkim_signature_covers(value, slice_str("Message-ID"));

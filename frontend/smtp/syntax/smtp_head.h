@@ -45,6 +45,7 @@ enum smtp_head_kind {
     SMTP_HEAD_TLS_REQUIRED,
     SMTP_HEAD_AUTO_SUBMITTED,
     SMTP_HEAD_CONTENT_TYPE,
+    SMTP_HEAD_SUBJECT,
     SMTP_HEAD_MESSAGE_ID, /* It is buffered in `field` until it can be checked. */
     SMTP_HEAD_SIGNATURE
 };
@@ -80,7 +81,7 @@ struct smtp_head {               /* smtp_head_init, then what is wanted; smtp_he
     bool has_8bit;       /* looked for when the message leaves */
     bool tls_optional;   /* "TLS-Required: No" (RFC 8689, 3) */
     bool auto_submitted; /* it has the field, with another value than "no" (RFC 3834, 5) */
-    bool is_report;      /* Its type is multipart/report (RFC 6522), or it has X-Failed-Recipients. */
+    bool is_report;      /* It is a multipart/report (RFC 6522), or has X-Failed-Recipients or a bounce's subject. */
     bool proven_only;    /* it has PROVEN_DOMAIN_FIELD */
     uint32_t received;
     bool in_id; /* of the first Message-ID: its value goes on */
